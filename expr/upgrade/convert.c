@@ -215,8 +215,11 @@ static bool
 keep_database_level(struct conversion *x, struct cl_object *o)
 {
 	struct cl_database *db = &o->u.database;
-	bool pinned = ex_pin_current(x->arena, &db->settings, x->from);
+	bool pinned;
 
+	if (x->to < CL_FEATURE_KEPT_COMPATIBILITY)
+		return false;
+	pinned = ex_pin_current(x->arena, &db->settings, x->from);
 	if (db->kept_level)
 		return pinned;
 	db->kept_level = ex_release_level(x->from);
@@ -226,7 +229,8 @@ keep_database_level(struct conversion *x, struct cl_object *o)
 static bool
 keep_role_level(struct conversion *x, struct cl_object *o)
 {
-	return ex_pin_current(x->arena, &o->u.role.settings, x->from);
+	return x->to >= CL_FEATURE_KEPT_COMPATIBILITY &&
+	       ex_pin_current(x->arena, &o->u.role.settings, x->from);
 }
 
 /* A step runs when the cluster passes its level. It returns whether it has
@@ -259,12 +263,9 @@ static const struct step {
     {CL_FEATURE_BOUND_DEFINITIONS, CL_TRIGGER, mark_unbound},
     {CL_FEATURE_BOUND_DEFINITIONS, CL_POLICY, mark_unbound},
     {CL_FEATURE_BOUND_DEFINITIONS, CL_PUBLICATION_TABLE, mark_unbound},
-    {CL_FEATURE_KEPT_COMPATIBILITY, CL_DATABASE, keep_database_level},
-    {CL_FEATURE_KEPT_COMPATIBILITY, CL_ROLE, keep_role_level},
+    {EVERY_LEVEL, CL_DATABASE, keep_database_level},
+    {EVERY_LEVEL, CL_ROLE, keep_role_level},
 };
-
-_Static_assert(CL_FEATURE_LEVEL == CL_FEATURE_KEPT_COMPATIBILITY,
-    "a new level must repeat keep_database_level and keep_role_level");
 
 /* ---- running them ---- */
 

@@ -94,8 +94,8 @@ take_defaults(const struct maintenance *m, struct arena *a,
 	struct gw_saved_settings *saved;
 	struct str list, name, value;
 	uint32_t n;
-	const struct gw_base_value *base =
-	    gw_base_values(gw_session_worker(m->session), a, &n);
+	const struct gw_base_value *base = gw_base_values(
+	    gw_session_worker(m->session), a, m->shared.database, &n);
 
 	/* Outside a block, this begins the settings' transaction. */
 	(void)gw_session_setting(m->session, a, &same);

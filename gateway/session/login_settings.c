@@ -9,7 +9,6 @@
 #include "expr/new_names.h"
 #include "expr/text/locale.h"
 #include "expr/upgrade/compat.h"
-#include "expr/upgrade/kept_level.h"
 #include "gateway/auth/auth.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
@@ -201,7 +200,7 @@ gw_settings_follow(struct gw_session *s)
 	if (number == gw_settings_base(s->settings))
 		return;
 	a = arena_new(s->arena, "base settings");
-	values = base_values(s, a, &n);
+	values = gw_base_values(s->w, a, s->database, &n);
 	for (uint32_t i = 0; i < n; i++)
 		if (takes_default(s, values[i].name))
 			values[taken++] = values[i];

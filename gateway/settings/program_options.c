@@ -4,6 +4,8 @@
 
 #include "cluster/options.h"
 #include "cluster/settings.h"
+#include "expr/upgrade/compat.h"
+#include "expr/upgrade/kept_level.h"
 #include "gateway/settings/postgres_conf.h"
 #include "gateway/settings/settings_base.h"
 #include "gateway/system/skaidb/facts.h"
@@ -97,8 +99,10 @@ add_extras(struct base *b, struct conf_extras list, enum conf_origin origin)
  * takes the option's value, because a flag or a variable may override the
  * stored one. */
 struct gw_base_value *
-gw_base_values(const struct gw_worker *w, struct arena *a, uint32_t *n)
+gw_base_values(
+    const struct gw_worker *w, struct arena *a, uint32_t database, uint32_t *n)
 {
+	uint32_t kept = ex_kept_level(gw_worker_catalog(w), database);
 	struct str list = cl_stored_settings(gw_worker_catalog(w)), key, value;
 	const struct conf *c = w->settings;
 	struct conf_extras extras =
@@ -106,6 +110,10 @@ gw_base_values(const struct gw_worker *w, struct arena *a, uint32_t *n)
 	struct base all = {.arena = a};
 	struct conf_state x;
 
+	/* A later value replaces an earlier one. */
+	if (kept)
+		add_value(&all, (struct gw_base_value){EX_COMPAT_SETTING,
+				    arena_printf(a, "%u", kept), "upgrade"});
 	add_extras(&all, extras, CONF_FROM_FILE);
 	if (c && !conf_uses_stored(c))
 		list = STR_NONE;

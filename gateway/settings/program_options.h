@@ -17,9 +17,9 @@ bool gw_option_is_reserved(const char *name);
 bool gw_option_state(const struct gw_worker *w, struct arena *a,
     const char *name, struct conf_state *out);
 
-/* The list that gw_settings_rebase needs, in `a`. */
+/* The list that gw_settings_rebase needs for a session of that database. */
 struct gw_base_value *gw_base_values(
-    const struct gw_worker *w, struct arena *a, uint32_t *n);
+    const struct gw_worker *w, struct arena *a, uint32_t database, uint32_t *n);
 /* An origin as the column pg_settings.source calls it. */
 const char *gw_origin_name(enum conf_origin origin);
 

@@ -110,8 +110,10 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	    .drain_delay_us = (uint64_t)conf_int(c, "drain_delay"),
 	    .proxy_from = conf_text(c, "proxy_from"),
 	    .archive = conf_text(c, "archive"),
-	    .archiver = {(uint64_t)conf_int(c, "archive_interval"),
-		(uint64_t)conf_int(c, "archive_retention"), CHAIN_BYTES},
+	    .archiver = {.interval_us =
+			     (uint64_t)conf_int(c, "archive_interval"),
+		.retention_us = (uint64_t)conf_int(c, "archive_retention"),
+		.chain_bytes = CHAIN_BYTES},
 	    .settings = c,
 	};
 	gw_conf_defaults(&out->worker);

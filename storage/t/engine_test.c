@@ -1,11 +1,16 @@
 /* The contract of base/engine.h, on every engine there is. */
+#include <glob.h>
 #include <sched.h>
 #include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/metrics.h"
+#include "base/sanitize.h"
 #include "regress/lib/cu.h"
 #include "storage/t/rig.h"
 
@@ -526,6 +531,7 @@ lanes_conflict(struct rig *r)
  * others would try again and again, and sleep in between. */
 #define FILLERS     240
 #define FILLER_ROWS 800u
+#define FILL_MAX_US (WITH_ASAN || WITH_TSAN ? 90000000 : 30000000)
 
 struct filler {
 	struct rig *r;
@@ -557,11 +563,35 @@ filler(void *arg)
 	racers--;
 }
 
+/* How long this process's threads have waited for a processor. A time limit
+ * that leaves this out does not depend on the load of the machine. */
+static uint64_t
+starved_us(void)
+{
+	uint64_t sum = 0;
+	glob_t found;
+
+	if (glob("/proc/self/task/*/schedstat", 0, NULL, &found) != 0)
+		return 0;
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		FILE *file = fopen(found.gl_pathv[i], "r");
+		char line[100];
+
+		if (!file)
+			continue;
+		if (fgets(line, sizeof line, file))
+			sum += strtoull(line + strcspn(line, " "), NULL, 10);
+		(void)fclose(file);
+	}
+	globfree(&found);
+	return sum / 1000;
+}
+
 static void
 fill(struct rig *r)
 {
 	struct one o = {STR("k"), STR("v"), false, ""};
-	uint64_t began = world_mono_us(r->world);
+	uint64_t began = world_mono_us(r->world), starved = starved_us();
 
 	write_with(r, 1, put_one, &o);
 	engine_run_durable(r->engine, 1000, get_then_put, &o);
@@ -575,7 +605,8 @@ fill(struct rig *r)
 	}
 	while (racers)
 		rig_sleep(r, 1000);
-	CHECK(world_mono_us(r->world) - began < 30000000);
+	CHECK(world_mono_us(r->world) + starved <
+	      began + FILL_MAX_US + starved_us());
 }
 
 static void

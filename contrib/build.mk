@@ -7,6 +7,8 @@ DEPENDENCIES := $(wildcard */*.d */*/*.d */*/*/*.d)
 $(DEPENDENCIES): ;
 include $(DEPENDENCIES)
 MAKEFLAGS += --no-builtin-rules
+# Each file's rule starts a shell, and configure has chosen bash, which starts slowly.
+%.o: private SHELL = /bin/sh
 
 # These folders run for DDL, administration and recovery, or once for a statement
 # that is prepared. -O1 compiles them in three quarters of the time.
@@ -26,8 +28,8 @@ endif
 CFLAGS += $(LEVEL)
 
 # Most files of a layer include these headers, so they are compiled once for each
-# level of optimization. That can hide a missing #include, which clang-tidy and the
-# builds with clang find.
+# level of optimization. That can hide a missing #include, which regress/lint/variants
+# finds.
 HEADERS_sql = sql/sql.h
 HEADERS_gateway = sql/sql.h gateway/worker/stmt.h gateway/worker/worker.h
 HEADERS_storage = storage/runtime/node_int.h

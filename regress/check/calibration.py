@@ -31,7 +31,7 @@ def library_path(builds: Path) -> Path | None:
     if not original.exists() or not (code := shortened(original.read_bytes())):
         return None
     if not copy.exists() or copy.read_bytes() != code:
-        copy.parent.mkdir(exist_ok=True)
+        copy.parent.mkdir(parents=True, exist_ok=True)
         copy.with_suffix(".new").write_bytes(code)
         copy.with_suffix(".new").replace(copy)
     return copy.parent

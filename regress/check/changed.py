@@ -55,6 +55,8 @@ def chosen(batches: list[Batch], files: list[str]) -> set[str]:
     """Lint, and the most relevant tests that fit the budget and need one build."""
     names = {batch.command for batch in batches if batch.tier == "lint"}
     names.discard("lint headers")
+    if not any(file.startswith("regress/check/") for file in files):
+        names.discard("lint runner")
     ranked = []
     for batch in batches:
         variant = (batch.build() or [os.environ["SKAIDB_VARIANT"]])[0]

@@ -4,6 +4,9 @@ reaper, this process also gets the processor time of servers that have detached.
 A command with a low priority can wait for a processor for as long as other tests run.
 So it may exceed SECONDS while it is runnable and has used less processor time.
 
+If this process is told to stop, or its parent ends, it stops the command and then
+dies of a signal itself, so that the runner records no result.
+
 Usage: supervise.py SECONDS NICENESS COMMAND..."""
 import ctypes
 import glob
@@ -12,7 +15,7 @@ import signal
 import sys
 from pathlib import Path
 
-PR_SET_CHILD_SUBREAPER = 36
+PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 GRACE_SECONDS = 30
 # The fields of a stat file after the command's name.
 STATE, PARENT, GROUP, TIMES = 0, 1, 2, slice(11, 15)
@@ -46,6 +49,8 @@ def starved(group: int, seconds: int) -> bool:
 
 def main(seconds: str, niceness: str, *command: str) -> int:
     ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGTERM, 0, 0, 0)
+    interruptions = []
     os.nice(int(niceness))
     test = os.posix_spawn(
         command[0], command, os.environ, setpgroup=0,
@@ -57,11 +62,15 @@ def main(seconds: str, niceness: str, *command: str) -> int:
                 signal.alarm(int(seconds) // 10 + 1)
                 return
             print(f"FAIL not done after {seconds} s", flush=True)
+        else:
+            interruptions.append(number)
         os.killpg(test, signal.SIGTERM)
         signal.signal(signal.SIGALRM, lambda *_: os.killpg(test, signal.SIGKILL))
         signal.alarm(GRACE_SECONDS)
 
-    stoppers = signal.SIGALRM, signal.SIGINT, signal.SIGTERM, signal.SIGHUP
+    stoppers = [signal.SIGALRM, signal.SIGINT, signal.SIGTERM]
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # nohup
+        stoppers.append(signal.SIGHUP)
     for number in stoppers:
         signal.signal(number, stop)
     signal.alarm(int(seconds))
@@ -73,6 +82,8 @@ def main(seconds: str, niceness: str, *command: str) -> int:
         for pid in left:
             os.kill(pid, signal.SIGKILL)
         os.wait()
+    if interruptions:
+        os.kill(os.getpid(), signal.SIGKILL)
     return os.waitstatus_to_exitcode(ended[1]) % 256
 
 

@@ -11,7 +11,7 @@ q() {
 # What a run has done is in the balances and in the history, all of it.
 runs() { # OPTIONS...
 	local out done_
-	out=$(pgbench -T 2 -c 4 "$@" 2>&1) || { echo "$out" && exit 1; }
+	out=$(pgbench --random-seed=1 -T 2 -c 4 "$@" 2>&1) || { echo "$out" && exit 1; }
 	done_=$(sed -n 's/.*actually processed: \([0-9]*\).*/\1/p' <<<"$out")
 	[[ $done_ -gt 0 ]] || { echo "$out" && exit 1; }
 	same "$(q "select count(*) from pgbench_history")" "$done_"

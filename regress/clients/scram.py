@@ -195,9 +195,8 @@ def rows_are_read_and_written_after_a_password():
 
 
 if os.getuid() != 0:
-    print("a network of its own takes root: not run")
-    print("0 passed, 0 failed")
-    sys.exit(0)
+    print("not run: a network of its own needs root")
+    sys.exit(77)
 make_network()
 if os.environ.get("SKAIDB_DIR"):
     start_gateway()

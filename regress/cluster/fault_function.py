@@ -5,7 +5,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from lib import program
-from claims import equal
+from claims import CannotRun, equal
 
 
 def with_faults(function: Callable[[], None]) -> Callable[[], None]:
@@ -15,5 +15,5 @@ def with_faults(function: Callable[[], None]) -> Callable[[], None]:
             function()
         else:
             equal(os.environ.get("SKAIDB_VARIANT", "release"), "release")
-            print("   skipped: a release has no skaidb_fault()")
+            raise CannotRun("a release has no skaidb_fault()")
     return run

@@ -59,7 +59,7 @@ FIRST_PORT = int(os.environ.get("SKAIDB_FIRST_PORT", 20000))
 def free_ports(n=40):
     """The first of n ports in a row that nobody listens on, nor was told of."""
     while True:
-        base = random.randrange(FIRST_PORT, FIRST_PORT + 4000, n)
+        base = random.SystemRandom().randrange(FIRST_PORT, FIRST_PORT + 4000, n)
         if base in _given:
             continue
         try:

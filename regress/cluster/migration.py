@@ -71,6 +71,7 @@ def pgbench(db):
             [
                 PG_BIN + "pgbench",
                 "-n",
+                "--random-seed=1",
                 "-c",
                 "4",
                 "-T",

@@ -8,6 +8,7 @@
 Each prints "ok NAME" or "FAIL NAME" and why; the last line sums up.
 """
 import os
+import random
 import sys
 import time
 import traceback
@@ -87,6 +88,9 @@ def main(before=None, after=None):
         if failed and os.environ.get("SKAIDB_POSTPONE"):
             print("postponed: " + name)
             continue
+        # Only contrib/check --long draws new inputs.
+        if os.environ.get("SKAIDB_LONG") != "1":
+            random.seed(name + os.environ.get("SKAIDB_SEED", ""))
         begin = time.monotonic()
         holds = _run(before, name)
         if holds:

@@ -3,16 +3,22 @@
 # SKAIDB_FULL=1 (contrib/check --full) asks for all of them, and so does
 # SKAIDB_LONG=1 (--long).
 
-full() {
-	[[ ${SKAIDB_FULL:-0} == 1 || ${SKAIDB_LONG:-0} == 1 ]]
+long() {
+	[[ ${SKAIDB_LONG:-0} == 1 ]]
 }
 
-# Replaces this process with one that runs all tests that the tier lists.
+full() {
+	[[ ${SKAIDB_FULL:-0} == 1 ]] || long
+}
+
+# Runs all tests that the tier lists, and exits with the tier's own verdict. For
+# contrib/check one tier is a selection, whose pass has the status 3.
 run_tier() { # TIER
 	local depth=()
 	full && depth=(--full)
-	[[ ${SKAIDB_LONG:-0} == 1 ]] && depth=(--long)
-	exec "${BASH_SOURCE[0]%/*}/../../contrib/check" "${depth[@]}" --tier "$1"
+	long && depth=(--long)
+	"${BASH_SOURCE[0]%/*}/../../contrib/check" "${depth[@]}" --tier "$1"
+	exit $(($? == 3 ? 0 : $?))
 }
 
 # Prints the program, a tab and the name of each claim in these Python files.

@@ -11,6 +11,11 @@ FULL = "1" in (os.environ.get("SKAIDB_FULL"), os.environ.get("SKAIDB_LONG"))
 TIMEOUT = "2s"
 # A statement hangs if it has not obeyed statement_timeout after so many seconds.
 HANG = 120
+PART = slice(None)
+if sys.argv[1:2] == ["--part"]:
+    number, count = map(int, sys.argv[2].split("/"))
+    PART = slice(number - 1, None, count)
+    del sys.argv[1:3]
 
 
 class Session:
@@ -68,4 +73,5 @@ def seeds(full):
         while time.monotonic() < end:
             yield random.randrange(1 << 30)
     else:
-        yield from [int(s) for s in sys.argv[1:]] or range(1, (full if FULL else 1) + 1)
+        fixed = range(1, (full if FULL else 1) + 1)
+        yield from [int(s) for s in sys.argv[1:]] or fixed[PART]

@@ -35,7 +35,7 @@ def chosen():
     """No script runs twice, because some leave roles behind."""
     names = sorted(path.stem for path in SQL.glob("scripts/*.sql"))
     if harness.FULL and not sys.argv[1:]:
-        yield from names
+        yield from names[harness.PART]
         return
     for seed in harness.seeds(full=1):
         random.Random(seed).shuffle(names)

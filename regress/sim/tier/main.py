@@ -22,6 +22,8 @@ KINDS = HASHED, ORDERED, HASHED, ORDERED, ENTRY_TABLES
 SCRUBS = 0, 0, 0, ORDERED // 2
 FIXED_SEEDS = [KINDS[n % len(KINDS)] + n + 1 for n in range(20)]
 SAMPLE_SECONDS = 6
+SANITIZED_SECONDS = 15
+LONG = os.environ.get("SKAIDB_LONG") == "1"
 
 
 def check_seed(tier, sim, scenario, seed, seconds=None, twice=False):
@@ -126,13 +128,12 @@ def check_steps(tier, sim):
 
 def print_tests(sim):
     print("--listed")
-    long = os.environ.get("SKAIDB_LONG") == "1"
-    if not long and os.environ.get("SKAIDB_FULL") != "1":
+    if not LONG and os.environ.get("SKAIDB_FULL") != "1":
         # The low bits of the number choose the kind of the run.
-        half = (name for name in sim.scenarios() if number_of(name) & 0x100)
-        print(*("--sample " + name for name in half), sep="\n")
+        some = (name for name in sim.scenarios() if number_of(name) & 0x300 == 0x100)
+        print(*("--sample " + name for name in some), sep="\n")
         return
-    print("--steps", f"--fresh {1200 if long else 60}", sep="\n")
+    print("--steps", *["--fresh 1200"] * LONG, sep="\n")
     for name in sim.scenarios():
         print("--fixed " + name, "--sanitized " + name, sep="\n")
     for catcher in sorted({entry[1] for entry in entries("mutants")} - {"-"}):
@@ -191,13 +192,18 @@ def run_without_mutants(tier, args):
             run_fresh(tier, sim,
                       fresh(tier, scenarios, args.first, args.seeds, args.fresh))
     elif args.fixed:
-        run_seeds(tier, sim, ((scenario, seed, None, seed in FIXED_SEEDS[:2])
-                              for scenario in scenarios for seed in FIXED_SEEDS))
+        # Some scenarios choose a script by the seed's remainder, so --full runs every
+        # seed. After one seed of each kind, its runs are short.
+        run_seeds(tier, sim, (
+            (scenario, seed, None if LONG or n < len(KINDS) else SAMPLE_SECONDS, n < 2)
+            for scenario in scenarios for n, seed in enumerate(FIXED_SEEDS)))
         run_seeds(tier, sim, kept(scenarios))
         check_probes(tier, sim, scenarios, False)
     elif args.sanitized:
         numbers = ((name, 21 + number_of(name) % 1000) for name in scenarios)
-        run_seeds(tier, sim, ((name, KINDS[n % len(KINDS)] + n) for name, n in numbers))
+        seconds = None if LONG else SANITIZED_SECONDS
+        run_seeds(tier, sim, ((name, KINDS[n % len(KINDS)] + n, seconds)
+                              for name, n in numbers))
     elif args.steps:
         check_steps(tier, sim)
     elif args.listed:

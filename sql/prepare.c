@@ -333,7 +333,7 @@ prepare_query(
 	p->param_domains = sql_param_domains(b);
 	p->plan->n_params = b->n_params;
 	p->plan->nested = b->nest.found;
-	p->needs = b->needs;
+	p->plan->needs = p->needs = b->needs;
 	p->n_new = b->n_new;
 	p->new_columns = b->new_columns;
 	note_all_effects(b, inner, p);

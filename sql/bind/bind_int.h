@@ -148,6 +148,7 @@ struct sql_plan {
 	bool settings_vary;    /* parameters may change while it runs */
 	uint32_t n_params;
 	struct sql_nested nested;
+	const struct sql_need *needs; /* as in sql_prepared */
 	bool explain;
 	bool analyze;
 	bool costs;

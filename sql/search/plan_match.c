@@ -1,12 +1,15 @@
 /* Gives search queries the statistics of their table (bind/match.h). */
 #include "expr/inverted/statistics.h"
 #include "expr/search/search.h"
+#include "sql/access/need.h"
 #include "sql/bind/match.h"
 #include "sql/plan/plan.h"
 #include "sql/rewrite/replace.h"
 
 /* A query that differs from row to row would fill any cache. */
 #define KEPT_BYTES_MAX (4u << 20)
+/* The average length of a column, in words, if its statistics are hidden. */
+#define ASSUMED_WORDS 50u
 
 /* The queries of a statement, so that each has one set of statistics. */
 struct sql_rankings {
@@ -14,8 +17,57 @@ struct sql_rankings {
 	size_t bytes;
 };
 
+/* Whether the statement may keep rows of the table from its caller: by a policy
+ * for any role that reads the table, or by a security barrier view. */
+static bool
+may_hide_rows(const struct sql_env *env, const struct sql_need *needs,
+    const struct cl_table *t)
+{
+	bool named = false;
+
+	for (const struct sql_need *n = needs; n; n = n->next) {
+		const struct cl_object *o =
+		    n->system ? NULL : cl_find(env->catalog, n->kind, n->id);
+
+		if (o && o->kind == CL_VIEW &&
+		    sql_view_has_option(&o->u.view, STR("security_barrier")))
+			return true;
+		if (!o || o->kind != CL_TABLE || o->id != t->id)
+			continue;
+		if (sql_row_security_active(
+			env->catalog, n->role ? n->role : env->role, t))
+			return true;
+		named = true;
+	}
+	return !named;
+}
+
+/* A score must depend on no row that the caller could not read by itself. */
+static bool
+hides_statistics(const struct sql_exec *root, const struct sql_scan_req *what,
+    const struct ex_search *s)
+{
+	uint32_t columns[EX_SEARCH_FIELDS_MAX];
+
+	for (uint32_t i = 0; i < s->n_fields; i++)
+		columns[i] =
+		    what->inverted->columns[s->fields[i].column].column;
+	return !sql_may_see(root->env, what->table->id, columns, s->n_fields) &&
+	       may_hide_rows(root->env, root->plan->needs, what->table);
+}
+
+/* Gives all terms one weight, as a table of one row without them would. */
+static void
+assume_statistics(struct ex_search *s)
+{
+	s->rows = 1;
+	for (uint32_t i = 0; i < s->n_fields; i++)
+		s->fields[i].words = ASSUMED_WORDS;
+}
+
 static struct err *
-fetch_statistics(struct sql_exec *x, struct arena *a, struct ex_search *s)
+fetch_statistics(struct sql_exec *x, const struct sql_exec *root,
+    struct arena *a, struct ex_search *s)
 {
 	const struct cl_catalog *catalog = x->env->catalog;
 	struct sql_scan_req what = {
@@ -30,6 +82,10 @@ fetch_statistics(struct sql_exec *x, struct arena *a, struct ex_search *s)
 	if (!what.table || !x->src || !x->src->ops->term_statistics)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "score() is not supported for this table");
+	if (hides_statistics(root, &what, s)) {
+		assume_statistics(s);
+		return NULL;
+	}
 	stats.from_rows =
 	    x->env->may_use_index &&
 	    !x->env->may_use_index(x->env->may_use_index_arg, what.inverted);
@@ -77,7 +133,7 @@ sql_weigh_search(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	}
 	TRY(ex_search_decode(ctx->arena, query, &s));
 	if (!x->explain)
-		TRY(fetch_statistics(x, ctx->arena, s));
+		TRY(fetch_statistics(x, root, ctx->arena, s));
 	ex_search_weigh(s);
 	*out = val_str(EX_BYTEA, ex_search_encode(ctx->arena, s));
 	if (x->explain || root->rankings->bytes > KEPT_BYTES_MAX)

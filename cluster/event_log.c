@@ -136,10 +136,8 @@ to_log(struct world *w, int64_t number, const struct cl_logged_event *e,
 	buf_str(&source, STR(" kind=events"));
 	log_put_text(&source, "login", e->user, CL_EVENT_TEXT_MAX);
 	buf_init(&fields, source.arena);
-	if (number) {
-		buf_printf(&fields, " id=%" PRId64, number);
-		log_put_time(&fields, "restore_to", before_us);
-	}
+	buf_printf(&fields, " id=%" PRId64, number);
+	log_put_time(&fields, "restore_to", before_us);
 	buf_printf(
 	    &fields, " category=%s", cl_event_category_name(e->category));
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
@@ -148,15 +146,9 @@ to_log(struct world *w, int64_t number, const struct cl_logged_event *e,
 			    texts[i]->len * LOG_ESCAPED_MAX);
 	if (e->pid)
 		buf_printf(&fields, " pid=%u", e->pid);
-	log_queue(w, LOG_INFO, "events", number ? "recorded" : "uncommitted",
-	    buf_view(&source), &fields);
+	log_queue(
+	    w, LOG_INFO, "events", "recorded", buf_view(&source), &fields);
 	arena_free(source.arena);
-}
-
-void
-cl_event_to_log(struct world *w, const struct cl_logged_event *e)
-{
-	to_log(w, 0, e, 0);
 }
 
 void

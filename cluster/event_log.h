@@ -57,10 +57,8 @@ uint64_t cl_event_before_us(const struct cl_logged_event *e, cl_stamp written);
  * still at or after `earlier`. */
 cl_stamp cl_event_floor(cl_stamp earlier);
 
-/* Writes an event that is not committed yet to the server log. It never waits.
- */
-void cl_event_to_log(struct world *w, const struct cl_logged_event *e);
-/* Does the same for a committed write, if its key is that of an event. */
+/* Copies a committed write to the server log, if its key is that of an event.
+ * It never waits. */
 void cl_event_row_to_log(struct world *w, struct str key, struct str row);
 
 /* Adds an event to a catalog change, which then takes its turn, and returns the

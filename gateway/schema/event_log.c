@@ -9,7 +9,7 @@
 
 #define OBJECTS_MAX 512u /* bytes */
 #define NAME_BYTES  128u
-#define HEAD_BYTES  40u /* an event's numbers and lengths */
+#define HEAD_BYTES  40u /* at most, of an event's numbers and lengths */
 /* With the keys of CL_EVENTS_KEPT events, this fits one log entry. */
 #define LIST_BYTES_MAX (2u << 20)
 #define ELLIPSIS       "..."
@@ -17,7 +17,7 @@
 struct gw_queued_event {
 	struct cl_logged_event event;
 	uint32_t mark;
-	size_t bytes; /* the most that the list needs up to this event */
+	int64_t number; /* if it was written ahead of the commit; else 0 */
 };
 
 /* Returns valid UTF-8 of at most `max` bytes, in `a`. */
@@ -209,26 +209,13 @@ extend(struct gw_change *ch, struct cl_logged_event *e)
 		    shortened(ch->stmt->pending->undo_arena, all, OBJECTS_MAX);
 }
 
-/* Returns an upper bound of its size in the list, also after `extend`. */
+/* Returns an upper bound of its size in a list. */
 static size_t
 bytes_of(const struct cl_logged_event *e)
 {
-	return HEAD_BYTES + OBJECTS_MAX + e->command.len + e->statement.len +
+	return HEAD_BYTES + e->objects.len + e->command.len + e->statement.len +
 	       e->user.len + e->role.len + e->database.len + e->client.len +
 	       e->application.len;
-}
-
-/* The commit may shorten or omit the events of a long list, and the nodes then
- * cannot log them. So the gateway logs each such event in advance. */
-static void
-log_if_long(struct world *w, const struct gw_pending *p)
-{
-	uint32_t last = p->n_events - 1;
-	bool was_long = last && p->events[last - 1].bytes > LIST_BYTES_MAX;
-
-	if (p->events[last].bytes > LIST_BYTES_MAX)
-		for (uint32_t i = was_long ? last : 0; i <= last; i++)
-			cl_event_to_log(w, &p->events[i].event);
 }
 
 void
@@ -237,7 +224,6 @@ gw_event_queue(struct gw_change *ch, uint32_t mark)
 	struct gw_pending *p = ch->stmt->pending;
 	const struct gw_command_event *x = ch->stmt->event;
 	struct cl_logged_event e;
-	size_t bytes;
 
 	if (x && x->queued && x->place < p->n_events && !ch->apart &&
 	    !ch->unlogged)
@@ -248,11 +234,8 @@ gw_event_queue(struct gw_change *ch, uint32_t mark)
 	    &p->events_cap, sizeof *p->events);
 	ch->stmt->event->place = p->n_events;
 	e = complete(ch, ch->stmt->event->what, p->undo_arena);
-	bytes = p->n_events ? p->events[p->n_events - 1].bytes : 0;
-	p->events[p->n_events++] =
-	    (struct gw_queued_event){e, mark, bytes + bytes_of(&e)};
+	p->events[p->n_events++] = (struct gw_queued_event){e, mark, 0};
 	ch->stmt->event->queued = true;
-	log_if_long(ch->stmt->worker->world, p);
 }
 
 void
@@ -262,42 +245,126 @@ gw_events_cut(struct gw_pending *p, uint32_t mark)
 		p->n_events--;
 }
 
-/* Returns whether all events from `first` on fit, with texts of that length. */
-static bool
-encode_from(
-    struct buf *b, const struct gw_pending *p, uint32_t first, size_t text_max)
+/* The events from `first` up to `end` of a transaction. */
+struct run {
+	struct gw_queued_event *first, *end;
+};
+
+/* Returns the oldest events without a number that fit one log entry. */
+static struct run
+next_run(const struct gw_pending *p)
 {
-	struct arena *scratch = arena_new(b->arena, "event");
+	struct gw_queued_event *end = p->events + p->n_events;
+	struct run r = {p->events, NULL};
+	size_t bytes = 0;
 
-	b->len = 0;
-	for (uint32_t i = first; i < p->n_events && b->len <= LIST_BYTES_MAX;
-	     i++) {
-		struct cl_logged_event e = p->events[i].event;
-
-		e.statement = shortened(scratch, e.statement, text_max);
-		e.objects = shortened(scratch, e.objects, text_max);
-		cl_event_put(b, &e);
-		arena_reset(scratch);
+	while (r.first < end && r.first->number)
+		r.first++;
+	for (r.end = r.first; r.end < end && r.end - r.first < CL_EVENTS_KEPT;
+	     r.end++) {
+		bytes += bytes_of(&r.end->event);
+		if (bytes > LIST_BYTES_MAX)
+			break;
 	}
-	arena_free(scratch);
-	return b->len <= LIST_BYTES_MAX;
+	return r;
 }
 
-/* The texts get shorter first. Then the oldest events go, as in the log. */
+/* The log keeps only the newest events. So a transaction with more of them puts
+ * those of category `ddl` first, where they displace none of the others. */
+static void
+put_ddl_first(struct gw_pending *p, struct arena *a)
+{
+	const struct gw_queued_event *old =
+	    arena_dup(a, p->events, p->n_events * sizeof *old);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < p->n_events; i++)
+		if (old[i].event.category == CL_EVENT_DDL)
+			p->events[n++] = old[i];
+	for (uint32_t i = 0; i < p->n_events; i++)
+		if (old[i].event.category != CL_EVENT_DDL)
+			p->events[n++] = old[i];
+}
+
+static struct err *
+decide_run(struct gw_change *ch, void *arg)
+{
+	const struct run *r = arg;
+
+	ch->unchecked = true;
+	for (struct gw_queued_event *x = r->first; x < r->end; x++)
+		x->number = cl_ddl_log(ch->ddl, &x->event);
+	return NULL;
+}
+
+static struct err *
+decide_withdrawal(struct gw_change *ch, void *arg)
+{
+	const struct run *r = arg;
+
+	ch->unchecked = true;
+	for (const struct gw_queued_event *x = r->first; x < r->end; x++)
+		cl_ddl_unlog(ch->ddl, x->number);
+	return NULL;
+}
+
+static struct err *
+change_log(const struct gw_pending *p, struct arena *a,
+    struct err *(*decide)(struct gw_change *ch, void *arg), struct run r)
+{
+	struct gw_chore chore;
+	struct err *e;
+
+	gw_chore_begin(&chore, p->worker, p->ops, GW_CHORE_US);
+	e = gw_change_run(&chore.stmt, chore.arena, decide, &r);
+	e = e ? err_copy(a, e) : NULL;
+	gw_chore_end(&chore);
+	return e;
+}
+
+struct err *
+gw_events_write_excess(struct gw_pending *p, struct arena *a)
+{
+	if (!p->n_events)
+		return NULL;
+	if (p->n_events > CL_EVENTS_KEPT && !p->events->number)
+		put_ddl_first(p, a);
+	for (struct run r; (r = next_run(p)).end < p->events + p->n_events;) {
+		struct err *e = change_log(p, a, decide_run, r);
+
+		if (!e)
+			continue;
+		/* Other events may have got these numbers. */
+		while (r.first < r.end)
+			r.first++->number = 0;
+		return e;
+	}
+	return NULL;
+}
+
+void
+gw_events_withdraw_excess(const struct gw_pending *p, struct arena *a)
+{
+	struct run r;
+
+	if (!p->n_events || !p->events->number)
+		return;
+	r.end = next_run(p).first;
+	r.first = r.end - p->events > CL_EVENTS_KEPT ? r.end - CL_EVENTS_KEPT
+						     : p->events;
+	(void)change_log(p, a, decide_withdrawal, r);
+}
+
 struct str
 gw_events_encode(const struct gw_pending *p, struct arena *a)
 {
-	uint32_t n =
-	    p->n_events < CL_EVENTS_KEPT ? p->n_events : CL_EVENTS_KEPT;
-	size_t text_max = CL_EVENT_TEXT_MAX;
 	struct buf b;
 
 	buf_init(&b, a);
-	while (!encode_from(&b, p, p->n_events - n, text_max))
-		if (text_max > 64)
-			text_max /= 2;
-		else
-			n -= n / 8;
+	for (uint32_t i = 0; i < p->n_events; i++)
+		if (!p->events[i].number)
+			cl_event_put(&b, &p->events[i].event);
+	ASSERT(b.len <= LIST_BYTES_MAX);
 	return buf_view(&b);
 }
 

@@ -37,8 +37,12 @@ struct err *gw_event_write(const struct gw_stmt *s, struct arena *a);
 void gw_event_queue(struct gw_change *ch, uint32_t mark);
 /* Forgets the events whose changes a cut to `mark` has undone. */
 void gw_events_cut(struct gw_pending *p, uint32_t mark);
-/* Returns the list of the transaction's events, shortened to fit a log entry.
- */
+/* Before the commit: writes the oldest events by changes of their own, until
+ * the others fit the commit's log entry. After an error it must not commit. */
+struct err *gw_events_write_excess(struct gw_pending *p, struct arena *a);
+/* Tries to delete these events again, once the transaction has been undone. */
+void gw_events_withdraw_excess(const struct gw_pending *p, struct arena *a);
+/* Returns the list of the events that gw_events_write_excess has left. */
 struct str gw_events_encode(const struct gw_pending *p, struct arena *a);
 /* Adds such a list to the change that publishes the transaction. `committed` is
  * as in cl_logged_event. */

@@ -356,7 +356,9 @@ gw_pending_prepare(struct gw_stmt *s, struct arena *a)
 			      (p->reads && removes_rows(p))))
 		return NULL;
 	announce_partitions(p);
-	e = gw_pending_seal(s, a);
+	e = gw_events_write_excess(p, a);
+	if (!e)
+		e = gw_pending_seal(s, a);
 	if (is_unknown(e) || err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
 		return gw_commit_retry(
 		    a, "the catalog leader did not answer", NULL);
@@ -382,8 +384,10 @@ gw_pending_abort(struct gw_pending *p)
 
 	if (p->proposed) {
 		gw_chore_begin(&chore, p->worker, p->ops, GW_CHORE_US);
-		(void)gw_pending_finish(
-		    &chore.stmt, chore.arena, p->outcome, false, &found);
+		if (!gw_pending_finish(
+			&chore.stmt, chore.arena, p->outcome, false, &found) &&
+		    found)
+			gw_events_withdraw_excess(p, chore.arena);
 		gw_chore_end(&chore);
 	}
 	gw_gate_open(&p->gate);
@@ -401,8 +405,12 @@ publish(struct gw_pending *p, struct arena *a)
 	struct err *e;
 	bool found;
 
-	if (!p->by_rows)
+	if (!p->by_rows) {
+		e = gw_events_write_excess(p, a);
+		if (e)
+			return gw_commit_retry(a, e->message, e->detail);
 		announce_partitions(p);
+	}
 	gw_chore_begin(&chore, p->worker, p->ops, GW_CHORE_US);
 	e = gw_pending_publish(p, &chore.stmt, chore.arena, &found);
 	if (p->by_rows)

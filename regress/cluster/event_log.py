@@ -7,7 +7,7 @@ import os
 import tempfile
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import main
+from lib import Cluster, long_claim, main
 from claims import check, claim, equal, wait_for
 from restored import Restored, Source
 
@@ -104,7 +104,7 @@ def concurrent_ddl_loses_no_event():
 
 
 @claim
-def a_large_transaction_keeps_all_its_events_with_shorter_texts():
+def a_large_transaction_keeps_all_its_events_whole():
     cluster.query("create table notes (i int)")
     cluster.query("""do $$ begin
         for i in 1..1100 loop
@@ -112,9 +112,40 @@ def a_large_transaction_keeps_all_its_events_with_shorter_texts():
         end loop;
         insert into notes values (1);
     end $$""")
-    equal(cluster.query("select count(distinct statement), max(octet_length(statement))"
-                        " <= 1024 from skaidb.events where command = 'COMMENT'"),
+    equal(cluster.query("select count(distinct statement), min(octet_length(statement))"
+                        " > 2000 from skaidb.events where command = 'COMMENT'"),
           [(1100, True)])
+
+
+@claim
+def a_large_transaction_that_fails_to_commit_leaves_no_event():
+    cluster.query("create table once (i int primary key); insert into once values (1);"
+                  "create view padded as select")
+    with session("begin isolation level serializable", "table once") as loser, \
+            session("begin isolation level serializable", "table once") as winner:
+        loser.execute("""do $$ begin
+            for i in 1..1100 loop
+                execute format('comment on view padded is %L', i || repeat('x', 2000));
+            end loop; end $$; insert into once values (2)""")
+        winner.execute("insert into once values (3); commit")
+        with contextlib.suppress(psycopg2.errors.SerializationFailure):
+            loser.execute("commit")
+    equal(cluster.query("select count(*) from skaidb.events "
+                        "where command = 'COMMENT' and objects ~ 'padded'"), [(0,)])
+
+
+@long_claim
+def padding_does_not_displace_a_grant_of_its_transaction():
+    with Cluster(0, 1) as c:
+        c.query("create table vault (i int); create view padding as select")
+        c.query("""do $$ begin
+            grant select on vault to public;
+            for i in 1..10100 loop
+                execute format('comment on view padding is %L', i || repeat('x', 200));
+            end loop;
+        end $$""")
+        equal(c.query("select statement from skaidb.events where command = 'GRANT'"),
+              [("grant select on vault to public",)])
 
 
 @claim

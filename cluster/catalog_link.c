@@ -149,38 +149,44 @@ link_collations(const struct update *u, const struct cl_object *o)
 	}
 }
 
-/* Built-in roles cannot be dropped, so their objects need no link. */
 static void
-link_role(const struct update *u, uint32_t role)
-{
-	if (role >= CL_ID_FIRST)
-		link_from(u, CL_LINK_ROLE, role);
-}
-
-static void
-link_acl(const struct update *u, struct str acl)
+each_role_of_acl(struct str acl, cl_role_fn *fn, void *arg)
 {
 	struct cl_grant g;
 
 	for (uint32_t i = 0; cl_acl_entry(acl, i, &g); i++) {
-		link_role(u, g.grantee);
-		link_role(u, g.grantor);
+		fn(arg, g.grantee);
+		fn(arg, g.grantor);
 	}
 }
 
-static void
-link_roles(const struct update *u, const struct cl_object *o)
+void
+cl_each_named_role(const struct cl_object *o, cl_role_fn *fn, void *arg)
 {
 	uint32_t n_roles, n_columns;
 	const uint32_t *roles = cl_object_roles(o, &n_roles);
 	const struct cl_column *columns = cl_object_columns(o, &n_columns);
 
-	link_role(u, cl_object_stored_owner(o));
-	link_acl(u, cl_object_acl(o));
+	fn(arg, cl_object_stored_owner(o));
+	each_role_of_acl(cl_object_acl(o), fn, arg);
 	for (uint32_t i = 0; i < n_columns; i++)
-		link_acl(u, columns[i].acl);
+		each_role_of_acl(columns[i].acl, fn, arg);
 	for (uint32_t i = 0; i < n_roles; i++)
-		link_role(u, roles[i]);
+		fn(arg, roles[i]);
+}
+
+/* Built-in roles cannot be dropped, so their objects need no link. */
+static void
+link_role(void *update, uint32_t role)
+{
+	if (role >= CL_ID_FIRST)
+		link_from(update, CL_LINK_ROLE, role);
+}
+
+static void
+link_roles(struct update *u, const struct cl_object *o)
+{
+	cl_each_named_role(o, link_role, u);
 	if ((o->kind == CL_ROLE && o->u.role.default_acl.len) ||
 	    (o->kind == CL_EXTENSION && o->u.extension.acls.len) ||
 	    (o->kind == CL_SCHEMA && !o->u.schema.owner))

@@ -72,6 +72,10 @@ uint32_t cl_placing_type(const struct cl_catalog *c, uint32_t database,
 bool cl_link_next_key(
     const struct cl_catalog *c, enum cl_link link, uint32_t *key);
 
+/* Calls `fn` for the object's owner, the roles in its ACLs, and its targets. A
+ * role may be repeated, and may be 0. */
+typedef void cl_role_fn(void *arg, uint32_t role);
+void cl_each_named_role(const struct cl_object *o, cl_role_fn *fn, void *arg);
 /* Lists candidates for the objects that depend on any of the roles, which are
  * not built in: as owner, in an ACL or as a target. Roles with default
  * privileges and schemas without a stored owner are always listed. */

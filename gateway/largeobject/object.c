@@ -4,6 +4,7 @@
 #include "cluster/roles.h"
 #include "expr/array/array.h"
 #include "expr/scalar/reg.h"
+#include "gateway/schema/role_users.h"
 #include "gateway/session/descriptors.h"
 
 #define SKIP_MAX 65536u /* OIDs that one allocation skips */
@@ -118,6 +119,7 @@ gw_lo_create(struct gw_lo *x, uint32_t oid, struct gw_large_object *out)
 
 	*out = (struct gw_large_object){0};
 	TRY(gw_lo_need_table(x->session, x->arena, "objects"));
+	TRY(gw_role_use(gw_session_stmt(x->session), x->arena, owner));
 	for (uint32_t step = 1; !out->oid; step *= step < SKIP_MAX ? 2 : 1) {
 		uint32_t next = oid;
 

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
 #include "cluster/definition.h"
 #include "cluster/id_census.h"
 #include "cluster/oid.h"
@@ -691,12 +692,17 @@ struct listed {
 };
 
 static void
-check_need_ev(void *arg, const struct cl_need *need)
+check_id_ev(void *arg, uint32_t id)
 {
 	struct listed *x = arg;
 
-	x->needed |= cl_id_is_listed_since(
-	    x->catalog, x->lap, *need->number & CL_TYPE_ID_MASK);
+	x->needed |= cl_id_is_listed_since(x->catalog, x->lap, id);
+}
+
+static void
+check_need_ev(void *arg, const struct cl_need *need)
+{
+	check_id_ev(arg, *need->number & CL_TYPE_ID_MASK);
 }
 
 /* A rollback may return to any of the states. */
@@ -712,8 +718,10 @@ gw_temp_forget_listed(
 	for (uint32_t i = 0; i < t->n_states; i++)
 		CL_EACH_KIND (kind)
 			for (size_t at = 0;
-			     (o = cl_each(t->states[i], kind, &at));)
+			     (o = cl_each(t->states[i], kind, &at));) {
 				cl_each_need(o, check_need_ev, &x);
+				cl_each_named_role(o, check_id_ev, &x);
+			}
 	if (x.needed)
 		return false;
 	for (size_t at = 0; t->oids && map_next(t->oids, &at, &key, &oid);) {

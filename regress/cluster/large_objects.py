@@ -178,6 +178,58 @@ def the_catalogs_give_no_way_to_lock_or_change_objects():
 
 
 @claim
+def drop_role_waits_for_a_transaction_that_names_the_role():
+    a, b = connect(), connect(1)
+    do(a, "select lo_create(20); create role joiner; create table shelf (k int)")
+    for i, naming in enumerate((
+            "set local role {}; select lo_create(0)",
+            "alter large object 20 owner to {}",
+            "grant select on large object 20 to {}",
+            "grant select on shelf to {}",
+            "create table {0} (); alter table {0} owner to {0}",
+            "alter default privileges for role joiner grant select on tables to {}",
+            "create policy p on shelf to {} using (true)")):
+        role = "named%d" % i
+        do(a, "create role " + role)
+        do(b, "begin isolation level repeatable read; table shelf" if i == 1
+           else "begin")
+        do(a, "begin; " + naming.format(role))
+        later = blocked(b, "drop role " + role)
+        do(a, "commit")
+        equal(later.end().pgcode, "2BP01", naming)
+        do(b, "rollback")
+    do(a, "create role brief")
+    do(a, "begin; grant select on large object 20 to brief")
+    later = blocked(b, "drop role brief")
+    do(a, "rollback")
+    equal(later.end(), None)
+    do(a, "create role joined")
+    do(a, "begin; grant joined to joiner")
+    later = blocked(b, "drop role joined")
+    do(a, "commit")
+    equal(later.end(), None)
+    equal(one(a, "select count(*) from pg_auth_members "
+                 "where member = 'joiner'::regrole"), 0)
+    do(a, "drop table shelf; select lo_unlink(20); drop owned by named0")
+
+
+@claim
+def an_object_cannot_name_a_role_that_is_being_dropped():
+    a, b = connect(), connect(1)
+    do(a, "select lo_create(21)")
+    for naming in ("set local role doomed; select lo_create(22)",
+                   "alter large object 21 owner to doomed",
+                   "grant select on large object 21 to doomed"):
+        do(a, "create role doomed")
+        do(b, "begin; drop role doomed")
+        do(a, "begin")
+        later = blocked(a, naming)
+        do(b, "commit")
+        equal(later.end().pgcode, "42704", naming)
+        do(a, "rollback")
+
+
+@claim
 def an_upgraded_cluster_gets_its_tables_on_first_use():
     with Cluster(2, 1, level=8) as c:
         link = c.connect()

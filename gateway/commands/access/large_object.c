@@ -2,6 +2,7 @@
 
 #include "expr/scalar/reg.h"
 #include "gateway/commands/define/define.h"
+#include "gateway/schema/role_users.h"
 #include "sql/ast/ast_grant.h"
 
 #define BATCH 1000u /* objects that DROP OWNED lists at a time */
@@ -18,8 +19,15 @@ lock_named(
 }
 
 static struct err *
+use_role(struct gw_lo *x, uint32_t role)
+{
+	return gw_role_use(gw_session_stmt(x->session), x->arena, role);
+}
+
+static struct err *
 give(struct gw_lo *x, struct gw_large_object *o, uint32_t role)
 {
+	TRY(use_role(x, role));
 	cl_acl_replace_role(x->arena, &o->acl, o->owner, role);
 	o->owner = role;
 	return gw_lo_save(x, o);
@@ -56,6 +64,22 @@ struct granting {
 	const struct sql_name *name;
 };
 
+/* Uses the roles that the object's ACL has gained since `before`. */
+static struct err *
+use_new_roles(
+    struct gw_lo *x, const struct gw_large_object *o, struct str before)
+{
+	for (const struct cl_grant *g = o->acl.items;
+	     g < o->acl.items + o->acl.n; g++) {
+		if (g->grantee != CL_PUBLIC &&
+		    !cl_acl_names(before, g->grantee))
+			TRY(use_role(x, g->grantee));
+		if (g->grantor != o->owner && !cl_acl_names(before, g->grantor))
+			TRY(use_role(x, g->grantor));
+	}
+	return NULL;
+}
+
 static struct err *
 grant(struct gw_lo *x, void *arg)
 {
@@ -63,11 +87,14 @@ grant(struct gw_lo *x, void *arg)
 	/* As for a column, no predefined role adds to the ACL. */
 	struct cl_securable s = {.kind = CL_ACL_COLUMN, .what = "large object"};
 	struct gw_large_object o;
+	struct str before;
 
 	TRY(lock_named(x, g->name, &o));
+	before = cl_acl_encode(x->arena, &o.acl);
 	s.context = gw_lo_acl_context(x, &o);
 	s.name = str_c(arena_printf(x->arena, "large object %u", o.oid));
 	TRY(gw_grant_in_list(&g->p->stmt, x->arena, &g->grant, &s, &o.acl));
+	TRY(use_new_roles(x, &o, before));
 	o.has_acl = true;
 	return gw_lo_save(x, &o);
 }

@@ -7,12 +7,23 @@
 #include "cluster/privilege.h"
 #include "gateway/commands/access/large_object.h"
 #include "gateway/commands/access/role_change.h"
+#include "gateway/schema/pending_change.h"
+#include "gateway/schema/role_users.h"
 #include "gateway/session/identity.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print_object.h"
 
 /* More dependents than this are counted but not listed. */
 #define REPORTED_MAX 100u
+
+/* What outlasts one try of the change; gw_roles.arg. */
+struct dropping {
+	/* Keeps new large objects from naming the roles; may be NULL. */
+	struct gw_gate *gate;
+	/* The scans behind that gate that have found nothing. Without them, a
+	 * long scan could lose every race for the catalog. */
+	struct map *empty_scans;
+};
 
 struct dependent {
 	uint32_t database; /* 0: the current one, or none */
@@ -144,21 +155,42 @@ add_memberships(struct dependents *d, const struct cl_role *member)
 	}
 }
 
-/* x->arg keeps the empty results, or a long scan could lose every race for the
- * catalog. */
+/* One gate serves all roles of the statement, so that it never waits for users
+ * behind a closed gate. */
+static struct err *
+exclude_users(struct gw_roles *x)
+{
+	const struct sql_names *names = &x->stmt->u.drop.names;
+	struct gw_user_wait w = {.stmt = &x->p->stmt, .arena = x->arena};
+	struct dropping *state = x->arg;
+	const struct cl_object *o;
+	bool reopened;
+
+	for (uint32_t i = 0; i < names->n; i++)
+		if (!gw_roles_named(x, names->items[i].name, &o))
+			gw_users_add(&w, o->id, GW_WRITERS);
+	TRY(gw_role_exclude_users(&w, &state->gate, &reopened));
+	if (reopened)
+		state->empty_scans = map_new(x->arena);
+	return NULL;
+}
+
 static struct err *
 add_large_objects(struct dependents *d, const struct cl_object *table)
 {
 	struct gw_roles *x = d->x;
 	const uint64_t key = (uint64_t)table->id << 32 | d->role;
-	struct gw_lo_dependents *found = map_get(x->arg, MAP_KEY(&key));
+	const struct dropping *state = x->arg;
+	struct gw_lo_dependents *found;
 
+	TRY(exclude_users(x));
+	found = map_get(state->empty_scans, MAP_KEY(&key));
 	if (!found) {
 		found = NEW(x->arena, struct gw_lo_dependents);
 		found->role = d->role;
 		TRY(gw_lo_find_dependents(x->p, x->ch->catalog, table, found));
 		if (!found->n)
-			map_put(x->arg, MAP_KEY(&key), found);
+			map_put(state->empty_scans, MAP_KEY(&key), found);
 	}
 	for (uint32_t i = 0; i < found->n && i < GW_LO_LISTED_MAX; i++)
 		add(d, table->u.table.database, found->first[i].oid,
@@ -274,6 +306,21 @@ is_repeated(const struct sql_drop *d, uint32_t i)
 	return false;
 }
 
+/* A gate admits the transactions that its owner waits for, so it protects no
+ * scan across the wait for another schema change. */
+static void
+open_gate_if_blocked(struct gw_roles *x)
+{
+	struct dropping *state = x->arg;
+	struct gw_claims claims;
+
+	if (!state->gate)
+		return;
+	claims = gw_claims_of(x->ch);
+	if (gw_claims_blocker(x->ch, &claims))
+		gw_gate_open(&state->gate);
+}
+
 static struct err *
 decide_drop(struct gw_roles *x)
 {
@@ -301,11 +348,16 @@ decide_drop(struct gw_roles *x)
 		gw_change_see(x->ch);
 		x->ch->nothing = false;
 	}
+	open_gate_if_blocked(x);
 	return NULL;
 }
 
 struct err *
 gw_util_drop_role(struct gw_portal *p)
 {
-	return gw_roles_run(p, decide_drop, map_new(p->arena));
+	struct dropping state = {.empty_scans = map_new(p->arena)};
+	struct err *e = gw_roles_run(p, decide_drop, &state);
+
+	gw_gate_open(&state.gate);
+	return e;
 }

@@ -322,5 +322,7 @@
 #define CL_FEATURE_TEMP_TYPE_USERS 12u
 /* A database lists the built-ins' names that its own objects keep. */
 #define CL_FEATURE_OVERRIDABLE_NAMES 12u
+/* A batch of notifications lists the channels of its sender's open commits. */
+#define CL_FEATURE_ANNOUNCED_CHANNELS 12u
 
 #endif

@@ -34,6 +34,7 @@ const struct conf_rule cl_option_rules[] = {
     ONLINE("drain"),
     ONLINE("drain_delay"),
     ONLINE("insert_batch"),
+    ONLINE("isolated_cache_timeout"),
     ONLINE("log_connections"),
     ONLINE("log_lock_waits"),
     ONLINE("log_min_duration_statement"),

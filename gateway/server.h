@@ -121,7 +121,14 @@ struct gw_server_conf {
 		86400ll * 1000000, "TIME",                                     \
 		"How long the gateway trusts its cached roles and privileges " \
 		"while it cannot reach the catalog leader; afterwards only "   \
-		"the role postgres can run statements. 0: no limit."},         \
+		"the role postgres can log in and run statements. 0: no "      \
+		"limit, and isolated_cache_timeout does not apply either."},   \
+	    {"isolated_cache_timeout", CONF_DURATION, "15s", 0,                \
+		86400ll * 1000000, "TIME",                                     \
+		"How long the gateway trusts its cached roles, passwords and " \
+		"privileges while enough of the catalog's voters are silent "  \
+		"to change them without its knowledge. 0: only "               \
+		"privilege_cache_timeout applies."},                           \
 	    {"drain", CONF_DURATION, "10s", 0, 3600ll * 1000000, "TIME",       \
 		"How long a stopping gateway waits for open transactions "     \
 		"before it cancels them."},                                    \

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "gateway/relay/channels.h"
 #include "gateway/relay/marker.h"
 
 /* A sender that is not in the roster is forgotten after this long. */
@@ -41,6 +42,11 @@ struct sender {
 	/* The commits up to this number may have been open while the inbox did
 	 * not know of them, and so held nothing back for them. */
 	uint64_t unseen;
+	/* From its last batch: the channels of its open commits up to number
+	 * `listed`. Without items, they are unknown. */
+	struct gw_channels channels;
+	struct arena *channels_arena; /* NULL without items */
+	uint64_t listed;
 };
 
 struct gw_inbox {
@@ -106,8 +112,18 @@ seek(struct gw_listener *l, struct gw_batch *to)
 }
 
 static void
+forget_channels(struct sender *s)
+{
+	if (s->channels_arena)
+		arena_free(s->channels_arena);
+	s->channels_arena = NULL;
+	s->channels = (struct gw_channels){0};
+}
+
+static void
 forget_commits(struct sender *s)
 {
+	forget_channels(s);
 	if (s->partial)
 		arena_free(s->partial->arena);
 	s->partial = NULL;
@@ -209,6 +225,34 @@ gw_inbox_missed(struct gw_inbox *in)
 	    "notifications.");
 }
 
+static void release(struct gw_inbox *in);
+
+/* The sender has left the roster with open commits. If it returns, their
+ * notifications count as unseen. */
+static void
+give_up_sender(struct gw_inbox *in, struct sender *s)
+{
+	static const char why[] = "A gateway failed while it was committing a "
+				  "transaction with notifications.";
+
+	if (!s->channels.n || s->begun > s->listed)
+		drop_all(in, NULL, why);
+	for (uint32_t i = 0;
+	     i < s->channels.n && !mutate("notify_ignores_listed_channels");
+	     i++)
+		drop_all(in, &s->channels.items[i], why);
+	forget_commits(s);
+	LIST_FOREACH(n, &in->held)
+	{
+		struct gw_batch *b = LIST_ENTRY(n, struct gw_batch, link);
+
+		for (uint32_t i = 0; i < b->n_concurrent; i++)
+			if (b->concurrent[i].sender == s->id)
+				b->concurrent[i].number = 0;
+	}
+	release(in);
+}
+
 void
 gw_inbox_roster(struct gw_inbox *in, const struct gw_relay *r)
 {
@@ -218,17 +262,16 @@ gw_inbox_roster(struct gw_inbox *in, const struct gw_relay *r)
 	for (uint32_t i = 0; i < in->n_senders; i++) {
 		struct sender *s = &in->senders[i];
 
-		if (gw_relay_in_roster(r, s->id)) {
+		if (gw_relay_in_roster(r, s->id))
 			s->heard_us = now;
-		} else if (s->open && !mutate("notify_ignores_dead_sender")) {
-			forget_commits(s);
-			drop_all(in, NULL,
-			    "A gateway failed while it was committing a "
-			    "transaction with notifications.");
-		}
-		if (now - s->heard_us < SENDER_US)
-			in->senders[kept++] = *s;
+		else if (s->open && !mutate("notify_ignores_dead_sender"))
+			give_up_sender(in, s);
 	}
+	for (uint32_t i = 0; i < in->n_senders; i++)
+		if (now - in->senders[i].heard_us < SENDER_US)
+			in->senders[kept++] = in->senders[i];
+		else
+			forget_commits(&in->senders[i]);
 	in->n_senders = kept;
 }
 
@@ -262,6 +305,17 @@ gather(struct gw_inbox *in, struct sender *s, struct cl_notification item)
 	item.payload = arena_str(b->arena, item.payload);
 	b->items = arena_more(b->arena, b->items, b->n, &b->cap, sizeof item);
 	b->items[b->n++] = item;
+}
+
+static void
+note_channel(struct gw_inbox *in, struct sender *s, uint32_t database,
+    struct str channel)
+{
+	if (!s->channels_arena)
+		s->channels_arena = arena_new(in->world->arena, "channels");
+	(void)gw_channels_add(&s->channels, s->channels_arena,
+	    &(struct cl_notification){.database = database, .channel = channel},
+	    UINT32_MAX);
 }
 
 static bool
@@ -437,10 +491,14 @@ gw_inbox_receive(struct gw_inbox *in, const struct cl_notify *m)
 	s->sequence = m->sequence;
 	s->open = m->open;
 	s->heard_us = world_mono_us(in->world);
+	forget_channels(s);
 	for (uint32_t i = 0; i < m->n_items; i++) {
 		last = gw_marker_of(&m->items[i]);
 		if (last.kind == GW_MARKER_COMMIT)
 			hold(in, s, last);
+		else if (last.kind == GW_MARKER_CHANNEL)
+			note_channel(
+			    in, s, (uint32_t)last.number, m->items[i].channel);
 		else if (m->items[i].in_doubt)
 			drop_all(in, &m->items[i],
 			    "The outcome of a transaction with notifications "
@@ -450,6 +508,7 @@ gw_inbox_receive(struct gw_inbox *in, const struct cl_notify *m)
 	}
 	if (last.kind == GW_MARKER_PROGRESS) {
 		note_progress(s, last);
+		s->listed = last.number;
 	} else {
 		s->open |= s->ended < s->begun;
 		hold(in, s, (struct gw_marker){0});

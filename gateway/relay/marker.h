@@ -17,7 +17,12 @@ enum gw_marker_kind {
 	GW_MARKER_COMMIT = 1,
 	/* Ends a batch. The commits up to `number` are announced, and those up
 	 * to `value` have nothing more to send. */
-	GW_MARKER_PROGRESS = 2
+	GW_MARKER_PROGRESS = 2,
+	/* The item's channel, in the database `number`, may get notifications
+	 * from a transaction that this batch does not end. An empty channel
+	 * stands for all. A batch lists every such channel, or none. From
+	 * CL_FEATURE_ANNOUNCED_CHANNELS on. */
+	GW_MARKER_CHANNEL = 3
 };
 
 struct gw_marker {

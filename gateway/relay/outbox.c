@@ -4,6 +4,8 @@
 
 #define BATCH_BYTES (CL_RELAY_BODY_MAX / 2)
 #define ITEM_BYTES  ((size_t)64) /* besides channel and payload */
+/* Channels that a batch lists. They fit beside BATCH_BYTES of notifications. */
+#define LISTED_MAX 2048u
 /* A batch is encoded again after this long, which frees failed attempts. */
 #define ATTEMPT_US 10000000u
 
@@ -15,6 +17,7 @@ struct parcel {
 	struct cl_notification *items;
 	uint32_t n, taken;
 	struct gw_marker commit;
+	struct gw_channels channels;
 };
 
 struct gw_outbox {
@@ -101,6 +104,43 @@ fill_batch(
 }
 
 static void
+add_channels(
+    struct gw_channels *all, struct arena *a, const struct gw_channels *more)
+{
+	for (uint32_t i = 0; i < more->n; i++)
+		(void)gw_channels_add(all, a, &more->items[i], LISTED_MAX / 2);
+}
+
+/* Lists the channels of the transactions that the filled batch does not end. */
+static void
+list_channels(
+    struct gw_outbox *o, struct arena *a, struct cl_notify *m, uint32_t *cap)
+{
+	struct gw_channels all = {0};
+
+	LIST_FOREACH(n, &o->open)
+	{
+		add_channels(
+		    &all, a, &LIST_ENTRY(n, struct gw_opening, link)->channels);
+	}
+	LIST_FOREACH(n, &o->parcels)
+	{
+		const struct parcel *p = LIST_ENTRY(n, struct parcel, link);
+
+		if (p->taken < p->n)
+			add_channels(&all, a, &p->channels);
+	}
+	for (uint32_t i = 0; all.n <= LISTED_MAX && i < all.n; i++) {
+		struct cl_notification item =
+		    gw_marker_item(a, (struct gw_marker){GW_MARKER_CHANNEL,
+					  all.items[i].database, 0});
+
+		item.channel = all.items[i].channel;
+		add_item(a, m, cap, item);
+	}
+}
+
+static void
 batch_sent(struct gw_outbox *o, const struct cl_notify *m, uint64_t ticket)
 {
 	for (uint32_t i = 0; i < m->n_items; i++)
@@ -128,6 +168,8 @@ send_batch(struct gw_outbox *o, struct arena *a)
 	uint32_t cap = 0;
 	uint64_t ticket = fill_batch(o, a, &m, &cap);
 
+	if (gw_relay_lists_channels(o->relay))
+		list_channels(o, a, &m, &cap);
 	if (gw_relay_is_strict(o->relay))
 		add_item(a, &m, &cap, gw_marker_item(a, progress(o, true)));
 	while (!o->stop) {
@@ -199,6 +241,12 @@ gw_outbox_open(struct gw_outbox *o, struct gw_opening *commit)
 	return next_ticket(o);
 }
 
+uint64_t
+gw_outbox_announce(struct gw_outbox *o)
+{
+	return next_ticket(o);
+}
+
 void
 gw_outbox_close(struct gw_outbox *o, struct gw_opening *commit)
 {
@@ -225,6 +273,8 @@ gw_outbox_add(struct gw_outbox *o, const struct gw_opening *commit,
 		p->items[i].channel = arena_str(a, items[i].channel);
 		p->items[i].payload = arena_str(a, items[i].payload);
 		o->bytes += gw_notification_bytes(&items[i]);
+		(void)gw_channels_add(
+		    &p->channels, a, &items[i], GW_COMMIT_CHANNELS_MAX);
 	}
 	list_push(&o->parcels, &p->link);
 	p->ticket = next_ticket(o);

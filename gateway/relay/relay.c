@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/leases.h"
+#include "gateway/relay/outage.h"
 #include "gateway/worker/renewal.h"
 #include "gateway/worker/retry.h"
 
@@ -52,6 +53,7 @@ struct gw_relay {
 	 * of version `required`. */
 	uint64_t lease_us, required;
 	uint64_t lapsed_us; /* when a statement first had to wait, or 0 */
+	struct gw_outage *outage;
 
 	uint32_t listeners;
 	bool registered; /* the relay forwards notifications here */
@@ -89,6 +91,13 @@ gw_relay_is_strict(const struct gw_relay *r)
 {
 	return gw_level(r->w) >= CL_FEATURE_ORDERED_NOTIFY &&
 	       !cl_catalog_is_mirror(gw_worker_catalog(r->w));
+}
+
+bool
+gw_relay_lists_channels(const struct gw_relay *r)
+{
+	return gw_relay_is_strict(r) &&
+	       gw_level(r->w) >= CL_FEATURE_ANNOUNCED_CHANNELS;
 }
 
 struct err *
@@ -220,8 +229,10 @@ hold_us(const struct gw_relay *r)
 static void
 renew_lease(struct gw_relay *r, uint64_t sent_us)
 {
-	if (gw_catalog_version(r->w->catalog) >= r->required)
+	if (gw_catalog_version(r->w->catalog) >= r->required) {
 		r->lapsed_us = 0;
+		gw_outage_end(r->outage, sent_us);
+	}
 	r->lease_us = sent_us + CL_CATALOG_TRUST_US;
 	r->required = gw_catalog_shown(r->w->catalog);
 }
@@ -298,6 +309,8 @@ poll_once(struct gw_relay *r, struct arena *a)
 	if (r->peer) {
 		renew_lease(r, sent_us);
 		take_mail(r, a, &poll, mail);
+	} else if (poll.attach) {
+		gw_outage_begin(r->outage);
 	}
 	return at_once;
 }
@@ -335,6 +348,7 @@ gw_relay_start(struct gw_worker *w, const struct gw_relay_events *events)
 
 	r->w = w;
 	r->events = *events;
+	r->outage = gw_outage_new(w);
 	r->id = world_random_u64(world) | 1;
 	r->roster_arena = arena_new(world->arena, "relay roster");
 	r->answers_arena = arena_new(world->arena, "relay answers");
@@ -352,6 +366,7 @@ void
 gw_relay_stop(struct gw_relay *r)
 {
 	r->stop = true;
+	gw_outage_stop(r->outage);
 	gw_renewal_wake(&r->renewal);
 	cond_broadcast(&r->changed);
 }
@@ -506,8 +521,8 @@ await_version(struct gw_relay *r, uint64_t version, uint64_t deadline_us)
 	return true;
 }
 
-bool
-gw_relay_await_catalog(struct gw_relay *r, uint64_t deadline_us)
+static bool
+await_lease(struct gw_relay *r, uint64_t deadline_us, bool or_frozen)
 {
 	uint64_t start = mutate("catalog_lease_endless") ? 0 : now_us(r), until;
 
@@ -519,6 +534,8 @@ gw_relay_await_catalog(struct gw_relay *r, uint64_t deadline_us)
 		r->lapsed_us = now_us(r);
 	until = deadline_us ? deadline_us : r->lapsed_us + PATIENCE_US;
 	while (start >= r->lease_us) {
+		if (or_frozen && gw_outage_is_frozen(r->outage))
+			return true;
 		if (now_us(r) >= until)
 			return false;
 		if (r->peer)
@@ -529,6 +546,24 @@ gw_relay_await_catalog(struct gw_relay *r, uint64_t deadline_us)
 	/* The leader has answered, so the catalog is worth a longer wait. */
 	return await_version(
 	    r, r->required, deadline_us ? deadline_us : until + POLL_US);
+}
+
+bool
+gw_relay_await_catalog(struct gw_relay *r, uint64_t deadline_us)
+{
+	return await_lease(r, deadline_us, false);
+}
+
+bool
+gw_relay_await_definitions(struct gw_relay *r, uint64_t deadline_us)
+{
+	return await_lease(r, deadline_us, true);
+}
+
+struct gw_outage *
+gw_relay_outage(const struct gw_relay *r)
+{
+	return r->outage;
 }
 
 void

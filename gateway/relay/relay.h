@@ -7,6 +7,7 @@
 #include "gateway/worker/stmt.h"
 #include "gateway/worker/worker.h"
 
+struct gw_outage;
 struct gw_relay;
 
 /* Called by the polling fiber. None of them may wait. */
@@ -35,11 +36,16 @@ void gw_relay_await_number(struct gw_relay *r);
 
 /* Whether the cluster has catalog leases and ordered notifications. */
 bool gw_relay_is_strict(const struct gw_relay *r);
+/* Whether batches of notifications have GW_MARKER_CHANNEL. */
+bool gw_relay_lists_channels(const struct gw_relay *r);
 /* Waits until the worker's catalog has every change that was acknowledged
  * before this call, which takes no time under a lease. Returns false if that is
  * still uncertain at the deadline. With deadline 0, callers wait only during
  * the first moments of an outage. */
 bool gw_relay_await_catalog(struct gw_relay *r, uint64_t deadline_us);
+/* The same, but also returns true as soon as gw_outage_is_frozen. */
+bool gw_relay_await_definitions(struct gw_relay *r, uint64_t deadline_us);
+struct gw_outage *gw_relay_outage(const struct gw_relay *r);
 /* After a catalog change: waits until every worker knows of it or has lost its
  * lease. A cancel does not end the wait. */
 void gw_relay_announce_catalog(struct gw_relay *r);

@@ -1,21 +1,15 @@
 #include "gateway/session/identity.h"
 
-#include "base/conf.h"
 #include "cluster/privilege.h"
 #include "cluster/roles.h"
+#include "gateway/session/cached_roles.h"
 #include "gateway/session/session_int.h"
 #include "gateway/settings/settings_identity.h"
 #include "gateway/worker/view.h"
 #include "sql/bind/system.h"
 
-/* A worker asks the catalog leader for changes this often, and waits this long
- * for the answer. */
-#define ASK_EVERY_US 1000000u
-#define ASK_US       200000u
-/* The wait before a statement is refused for lack of an answer. */
-#define LAST_ASK_US 2000000u
-/* Of a worker without a configuration. */
-#define DEFAULT_TIMEOUT_US 300000000u
+/* How long SET ROLE waits for the catalog leader before it fails. */
+#define ASK_US 2000000u
 
 /* Everything that the session's roles are computed from. */
 struct basis {
@@ -172,62 +166,6 @@ lost_role(struct gw_session *s, struct arena *a)
 	    current ? "SET ROLE NONE" : "RESET SESSION AUTHORIZATION");
 }
 
-/* ---- how new the catalog is ---- */
-
-static uint64_t
-cache_timeout_us(const struct gw_worker *w)
-{
-	return w->settings
-		   ? (uint64_t)conf_int(w->settings, "privilege_cache_timeout")
-		   : DEFAULT_TIMEOUT_US;
-}
-
-static bool
-ask_leader(struct gw_session *s, uint64_t wait_us)
-{
-	struct gw_worker *w = s->w;
-	uint64_t now = world_mono_us(s->world);
-	bool answered;
-
-	w->rights_asked_us = now;
-	answered = gw_catalog_confirm(w->catalog, now + wait_us);
-	if (answered)
-		w->rights_unconfirmed_us = 0;
-	else if (!w->rights_unconfirmed_us && !fiber_cancelled(s->fiber))
-		w->rights_unconfirmed_us = now;
-	return answered;
-}
-
-/* Changes normally arrive by themselves, but the node that the worker follows
- * may be cut off from the leader. The bootstrap superuser cannot lose its
- * privileges, and has to work during an outage. */
-static struct err *
-confirm_rights(struct gw_session *s, struct arena *a)
-{
-	const struct gw_worker *w = s->w;
-	uint64_t now = world_mono_us(s->world), limit;
-
-	if (s->identity->login == CL_ROLE_POSTGRES && s->superuser)
-		return NULL;
-	limit = w->rights_unconfirmed_us ? cache_timeout_us(w) : 0;
-	if (!limit || now - w->rights_unconfirmed_us < limit) {
-		if (now - w->rights_asked_us >= ASK_EVERY_US)
-			(void)ask_leader(s, ASK_US);
-		return NULL;
-	}
-	if (ask_leader(s, LAST_ASK_US))
-		return NULL;
-	return err_hint(
-	    err_detail(ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
-			   "could not reach the catalog leader to verify the "
-			   "privileges of role \"%.*s\"",
-			   STR_FMT(s->user)),
-		"The roles and privileges cached by this gateway are older "
-		"than privilege_cache_timeout."),
-	    "Connect to another gateway, or retry when a majority of the "
-	    "catalog's replicas is reachable.");
-}
-
 static bool
 needs_no_privileges(const struct sql_stmt *stmt)
 {
@@ -243,7 +181,7 @@ gw_identity_check(
 		(void)recompute(s);
 		return NULL;
 	}
-	TRY(confirm_rights(s, a));
+	TRY(gw_cached_roles_check(s, a));
 	return recompute(s) ? NULL : lost_role(s, a);
 }
 
@@ -278,7 +216,7 @@ resolve(void *arg, struct arena *a, enum gw_role_setting which,
 
 	(void)recompute(s);
 	e = find_allowed(s, a, which, name, role);
-	if (!e || !ask_leader(s, LAST_ASK_US))
+	if (!e || !gw_cached_roles_verify(s, world_mono_us(s->world) + ASK_US))
 		return e;
 	(void)gw_pending_catch_up(s->pending, s->database);
 	return find_allowed(s, a, which, name, role);

@@ -5,6 +5,7 @@
 #include "cluster/password.h"
 #include "cluster/roles.h"
 #include "gateway/auth/ldap_login.h"
+#include "gateway/session/cached_roles.h"
 #include "gateway/session/context.h"
 #include "gateway/session/login.h"
 #include "gateway/session/login_rule.h"
@@ -430,6 +431,8 @@ gw_login_authenticate(struct gw_session *s)
 	if (!l->applies) {
 		TRY(find_rule(s, l->arena, rules, s->database_name, &l->rule));
 		l->rule.map = arena_str(s->arena, l->rule.map);
+		TRY(gw_cached_roles_check_login(
+		    s, l->arena, uses_password(l->rule.method)));
 		TRY(run_method(s, rules));
 		l->rule.ldap = NULL;
 	}

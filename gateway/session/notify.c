@@ -7,6 +7,8 @@
 
 #define CHANNEL_MAX 63u
 #define PAYLOAD_MAX 7999u
+/* Each channel that follows the announcement of a commit costs a round trip. */
+#define LATE_CHANNELS_MAX 16u
 
 enum action_kind { ACTION_LISTEN, ACTION_UNLISTEN, ACTION_NOTIFY };
 
@@ -246,6 +248,33 @@ commits_itself(struct gw_session *s)
 	return p->plan->prepared->writes || gw_utility_writes(p->st->stmt);
 }
 
+static bool
+await_outbox(struct gw_session *s, uint64_t ticket, uint64_t deadline_us)
+{
+	bool sent;
+
+	gw_trace_await(s->trace, CL_MSG_NOTIFY, 0);
+	sent = gw_outbox_wait(s->notify->services->outbox, ticket, deadline_us);
+	gw_trace_await(s->trace, 0, 0);
+	return sent;
+}
+
+/* For a statement that has announced its commit, and goes on notifying. */
+static struct err *
+announce_channel(
+    struct gw_session *s, struct arena *a, const struct cl_notification *item)
+{
+	struct gw_notify *y = s->notify;
+
+	if (!gw_channels_add(
+		&y->commit.channels, y->txn_arena, item, LATE_CHANNELS_MAX) ||
+	    !gw_relay_lists_channels(y->services->relay) ||
+	    await_outbox(s, gw_outbox_announce(y->services->outbox),
+		s->stmt->deadline_us))
+		return NULL;
+	return gw_relay_unreached(s->stmt, a);
+}
+
 struct err *
 gw_notify_send(struct gw_session *s, struct arena *a, struct str channel,
     struct str payload)
@@ -281,9 +310,11 @@ gw_notify_send(struct gw_session *s, struct arena *a, struct str channel,
 	    .payload = str_of(x->key.p + channel.len + 1, payload.len)};
 	map_put(y->unique, x->key, y);
 	y->bytes += gw_notification_bytes(&x->item);
+	if (y->commit.number)
+		return announce_channel(s, a, &x->item);
 	/* An announced commit holds back the notifications of other sessions.
 	 * In a block it is announced only once the statement has finished. */
-	if (!commits_itself(s) || y->commit.number ||
+	if (!commits_itself(s) ||
 	    (s->nesting.own_source && !gw_nested_block(s, a)))
 		return NULL;
 	return gw_notify_prepare(s, a);
@@ -312,17 +343,6 @@ gw_notify_cut(struct gw_session *s, uint32_t mark)
 
 /* ---- the end of a transaction ---- */
 
-static bool
-await_outbox(struct gw_session *s, uint64_t ticket, uint64_t deadline_us)
-{
-	bool sent;
-
-	gw_trace_await(s->trace, CL_MSG_NOTIFY, 0);
-	sent = gw_outbox_wait(s->notify->services->outbox, ticket, deadline_us);
-	gw_trace_await(s->trace, 0, 0);
-	return sent;
-}
-
 struct err *
 gw_notify_prepare(struct gw_session *s, struct arena *a)
 {
@@ -337,6 +357,11 @@ gw_notify_prepare(struct gw_session *s, struct arena *a)
 	/* A COMMIT of BEGIN ATOMIC can be repeated. */
 	gw_outbox_close(outbox, &y->commit);
 	y->seen = s->ops.seen;
+	y->commit.channels = (struct gw_channels){0};
+	for (uint32_t i = 0; i < y->n; i++)
+		if (y->actions[i].kind == ACTION_NOTIFY)
+			(void)gw_channels_add(&y->commit.channels, y->txn_arena,
+			    &y->actions[i].item, GW_COMMIT_CHANNELS_MAX);
 	if (await_outbox(
 		s, gw_outbox_open(outbox, &y->commit), s->stmt->deadline_us))
 		return NULL;

@@ -217,8 +217,9 @@ gw_services_needs_lease(const struct gw_plan *plan)
 	return pr->fires_triggers || (pr->writes && pr->calls_routines);
 }
 
-struct err *
-gw_services_await_lease(struct gw_session *s, struct arena *a)
+static struct err *
+await_relay(struct gw_session *s, struct arena *a,
+    bool (*await)(struct gw_relay *r, uint64_t deadline_us))
 {
 	const struct gw_derived *d = gw_settings_derived(s->settings);
 	uint64_t wait = s->w->conf->statement_timeout_us;
@@ -229,7 +230,7 @@ gw_services_await_lease(struct gw_session *s, struct arena *a)
 		return NULL;
 	wait = wait < LEASE_WAIT_US ? wait : LEASE_WAIT_US;
 	timed = d->statement_timeout_us && d->statement_timeout_us <= wait;
-	if (gw_relay_await_catalog(gw_services_of(s->w)->relay,
+	if (await(gw_services_of(s->w)->relay,
 		world_mono_us(s->world) +
 		    (timed ? d->statement_timeout_us : wait)))
 		return NULL;
@@ -243,6 +244,18 @@ gw_services_await_lease(struct gw_session *s, struct arena *a)
 			    "definitions that the statement uses"),
 	    "Connect to another gateway, or accept the cached definitions with "
 	    "SET skaidb.consistency = one.");
+}
+
+struct err *
+gw_services_await_lease(struct gw_session *s, struct arena *a)
+{
+	return await_relay(s, a, gw_relay_await_catalog);
+}
+
+struct err *
+gw_services_await_definitions(struct gw_session *s, struct arena *a)
+{
+	return await_relay(s, a, gw_relay_await_definitions);
 }
 
 void

@@ -36,6 +36,9 @@ struct gw_session;
 bool gw_services_needs_lease(const struct gw_plan *plan);
 /* Waits for the catalog lease; 57P03 if it does not come. */
 struct err *gw_services_await_lease(struct gw_session *s, struct arena *a);
+/* The same, but accepts the cache while no definition can change (outage.h). */
+struct err *gw_services_await_definitions(
+    struct gw_session *s, struct arena *a);
 /* At the end of a transaction: if it has changed the catalog in a way that may
  * be visible to others, waits until no worker starts a statement without that
  * change. */

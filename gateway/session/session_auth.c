@@ -5,6 +5,7 @@
 #include "base/tls.h"
 #include "gateway/replication/slot.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/cached_roles.h"
 #include "gateway/session/login.h"
 #include "gateway/session/session.h"
 #include "gateway/session/session_proxy.h"
@@ -247,8 +248,9 @@ within_deadline(const struct gw_session *s, uint64_t us)
 }
 
 /* Another gateway may just have changed the role or the database. If the
- * catalog leader does not answer, the cached catalog decides. A trusted client
- * that this catalog admits does not wait for the leader. */
+ * catalog leader does not answer, the cached catalog decides, within the limits
+ * of gw_cached_roles_check_login. A trusted client that this catalog admits
+ * does not wait for the leader. */
 static void
 confirm_catalog(struct gw_session *s)
 {
@@ -258,8 +260,7 @@ confirm_catalog(struct gw_session *s)
 	if (!gw_login_trusted(s) || !role || !role->u.role.superuser ||
 	    !role->u.role.login ||
 	    !cl_find_name(c, CL_DATABASE, 0, s->database_name))
-		(void)gw_catalog_confirm(
-		    s->w->catalog, within_deadline(s, CONFIRM_US));
+		(void)gw_cached_roles_verify(s, within_deadline(s, CONFIRM_US));
 }
 
 static struct err *

@@ -1,6 +1,7 @@
 /* Replication commands, which a replication connection sends as simple queries.
  */
 #include "gateway/replication/sender.h"
+#include "gateway/session/cached_roles.h"
 #include "gateway/session/login.h"
 
 static struct err *
@@ -40,6 +41,8 @@ gw_session_replicate(struct gw_session *s, struct str text, bool *taken)
 	a = arena_new(s->arena, "replication command");
 	e = wire_command_read(a, text, &c);
 	*taken = e || c.kind != WIRE_NO_COMMAND;
+	if (*taken && !e)
+		e = gw_cached_roles_check(s, a);
 	if (*taken && !e)
 		e = run(s, a, &c);
 	if (e)

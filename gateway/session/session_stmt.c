@@ -567,7 +567,7 @@ gw_statement_plan(
 		TRY(plan_with_newest(s, st, a));
 	if (leased || !st->plan || !gw_services_needs_lease(st->plan))
 		return NULL;
-	TRY(gw_services_await_lease(s, a));
+	TRY(gw_services_await_definitions(s, a));
 	return plan_statement(s, st, a);
 }
 

@@ -16,6 +16,8 @@ a_marker_has_its_golden_form(void)
 	/* A user's payload is never a marker. */
 	item.database = 1;
 	CHECK(gw_marker_of(&item).kind == 0);
+	item = gw_marker_item(a, (struct gw_marker){GW_MARKER_CHANNEL, 5, 0});
+	CHECK(str_eq(item.payload, STR("\3\0\0\0\0\0\0\0\5\0\0\0\0\0\0\0\0")));
 	arena_free(a);
 }
 

@@ -108,10 +108,9 @@ struct gw_worker {
 	const struct conf *settings;
 	/* The store that RESTORE reads in a world without files, or NULL. */
 	struct filestore *simulated_store;
-	/* When a session last asked the catalog leader for changes to roles,
-	 * and since when that has failed; 0: it succeeded (session/identity.c).
-	 */
-	uint64_t rights_asked_us, rights_unconfirmed_us;
+	/* When a session last asked the catalog leader for changes to roles
+	 * (session/cached_roles.c). */
+	uint64_t rights_asked_us;
 	/* system/skaidb/index_status.h; NULL without a server. */
 	struct gw_index_reports *index_reports;
 	struct gw_rounds *rounds; /* kv/snapshot_round.c; NULL at first */

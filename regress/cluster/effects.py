@@ -3,7 +3,7 @@
 and notifications in commit order."""
 from concurrent.futures import ThreadPoolExecutor
 
-from lib import Cluster, long_claim, main
+from lib import Cluster, main
 from claims import claim, equal, wait_for
 
 import pgwire as w
@@ -112,18 +112,6 @@ def a_retried_statement_changes_a_parameter_once() -> None:
     run(holder, "select 1, pg_advisory_unlock(2)")
     equal(w.error(waiter.until_ready()), {})
     equal(run(waiter, "show app.n; select n from retried"), [1, 1])
-
-
-@long_claim
-def without_a_catalog_leader_cached_definitions_are_used_only_on_request() -> None:
-    c = connect(0)
-    run(c, "create function h() returns int return 1")
-    for node in cluster.nodes[1:]:
-        node.kill()
-    wait_for(lambda: w.error(c.query("select h()")).get("C") == "57P03", 60, "57P03")
-    equal(run(c, "select 2"), [2])
-    run(c, "set skaidb.consistency = one")
-    equal(run(c, "select h()"), [1])
 
 
 cluster = Cluster(nodes=3, gateways=2)

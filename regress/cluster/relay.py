@@ -158,6 +158,32 @@ def a_killed_gateway_disturbs_no_other() -> None:
 
 
 @claim
+def a_gateway_that_fails_in_a_commit_disconnects_only_its_channels() -> None:
+    with Cluster(nodes=1, gateways=2) as own:
+        def link(gateway: int, *statements: str) -> w.Conn:
+            c = w.Conn("127.0.0.1", own.port + gateway, user="postgres",
+                       database="postgres")
+            for sql in statements:
+                equal(w.error(c.query(sql)), {})
+            return c
+
+        own.query("create table t (k int primary key, v int); insert into t values (1)")
+        concerned, other = link(0, "listen a"), link(0, "listen b")
+        committer = link(1, "begin atomic", "update t set v = 1", "notify a, '1'")
+        holder = link(0, "begin", "select from t for update")
+        committer.send(w.message("Q", w.string("commit")))
+        wait_for(lambda: own.query("select from pg_locks where not granted"), 20,
+                 "the commit waits")
+        # The open commit holds this one back.
+        notify(link(0), "b", 2)
+        own.gateways[1].kill()
+        equal(w.error([concerned.read()])["C"], "08006")
+        equal(payload(other), 2)
+        holder.query("notify b, '3'; commit")
+        equal(payload(other), 3)
+
+
+@claim
 def a_listener_that_missed_one_is_disconnected() -> None:
     there = listeners("m", (1,))
     sender = connect(0)

@@ -8,6 +8,8 @@
 
 #define OBJECTS 2u
 #define CUT_US  500000u
+/* How long gateways may still count the nodes of an outage as stopped. */
+#define FROZEN_US 3000000u
 
 static const char *const definitions[OBJECTS] = {
     "FUNCTION f() RETURNS int RETURN", "VIEW v (n) AS SELECT"};
@@ -18,6 +20,7 @@ struct versions {
 	/* A change with an unknown outcome may still follow a later one. */
 	uint64_t *unknown;
 	uint32_t n_unknown, cap;
+	uint64_t frozen_until_us;
 };
 
 static void
@@ -60,17 +63,35 @@ replace(struct client *c, uint32_t which)
 	v->unknown[v->n_unknown++] = n;
 }
 
+/* While most voters are stopped, gateways use definitions without a lease. */
+static bool
+may_be_frozen(const struct client *c)
+{
+	const struct fleet *f = c->run->fleet;
+	struct versions *v = c->run->state;
+	uint64_t now = sim_now(c->run->sim);
+	uint32_t down = 0;
+
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		down += !sim_host_up(f->nodes[i].host);
+	if (2 * down >= f->conf.nodes)
+		v->frozen_until_us = now + FROZEN_US;
+	return now < v->frozen_until_us;
+}
+
 static void
 use(struct client *c, uint32_t which)
 {
 	const struct versions *v = c->run->state;
 	uint64_t least = v->acknowledged[which], started, n = 0;
+	bool frozen = may_be_frozen(c);
 	struct sim_pg_result r;
 
 	if (!client_query(c, &r, &started, "%s", queries[which]))
 		return;
 	client_expect_fair(c, &r);
-	if (r.status == SIM_PG_OK && r.n_rows &&
+	frozen |= may_be_frozen(c);
+	if (!frozen && r.status == SIM_PG_OK && r.n_rows &&
 	    str_number(sim_pg_value(&r, 0, 0), &n) && n < least &&
 	    !(v->n_unknown && client_saw(v->unknown, v->n_unknown, n)))
 		run_fail(c->run,

@@ -254,6 +254,8 @@ def bad_values_are_refused_with_a_reason():
             ("nodes.replica=4", "replica"), ("tls.cluster=off", "required"),
             (r"settings.storage\.cahce=1GB", 'no option "storage.cahce"'),
             ("nodes.settings.drain_delay=1s", 'a node has no option "drain_delay"'),
+            ("volumes[0].name=data", "that of the nodes' claims"),
+            ("monitoring.rules=a: b: c", "monitoring.rules"),
             ("backup.schedule=@daily", "needs backup.to"),
             ("restore.until=2027-01-01", "need restore.from"),
             ("restore.from=s3://b/a,backup.archive=s3://b/a/", "new address")):
@@ -587,7 +589,7 @@ def the_plain_manifests_take_over_an_installation_of_0_4_0():
     def apply(mode):
         folder = shutil.copytree(PLAIN, engine.volume() + "/copy")
         sh("sed", "-i", "/newTag/s/latest/next/", folder + "/kustomization.yaml")
-        sh("sed", "-i", '/SKAIDB_TLS_CL/s/required/%s/; s/minReadySeconds: 30/'
+        sh("sed", "-i", '/SKAIDB_TLS_CL/{n;s/required/%s/}; s/minReadySeconds: 30/'
            'minReadySeconds: 1/' % mode, folder + "/skaidb.yaml")
         site.kubectl("apply", "-k", folder)
 

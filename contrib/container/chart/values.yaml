@@ -14,7 +14,8 @@ initdbConfigMap: ""
 # Like nodes.settings and gateways.settings, they override ALTER SYSTEM. An unknown
 # name is an error.
 settings: {}
-# Further volumes of all pods, such as a shared directory for the archive.
+# Further volumes of all pods, such as a shared directory for the archive, or the files
+# that settings name.
 volumes: []
 volumeMounts: []
 
@@ -37,7 +38,8 @@ nodes:
   settings: {}
   # Further variables, such as POSTGRES_INITDB_ARGS.
   env: []
-  # Further fields of the pod, such as nodeSelector, tolerations or priorityClassName.
+  # Fields that are merged into the pod, such as affinity, tolerations or
+  # serviceAccountName. The restore job gets them too.
   podSpec: {}
 
 gateways:
@@ -72,6 +74,7 @@ controller:
   resources:
     requests: {cpu: 50m, memory: 256Mi}
     limits: {memory: 1Gi}
+  # A serviceAccountName here gets the controller's rights.
   podSpec: {}
 
 tls:

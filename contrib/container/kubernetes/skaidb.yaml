@@ -52,7 +52,7 @@ metadata:
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: skaidb
+  name: "skaidb"
 data:
   # The nodes that create the cluster, and through which all others find it.
   nodes: skaidb-node-0.skaidb-node:7433,skaidb-node-1.skaidb-node:7433,skaidb-node-2.skaidb-node:7433
@@ -200,13 +200,14 @@ data:
     # ---- the cluster ----
 
     # With a gateway of its own the controller needs no password, and works while the other
-    # gateways are not ready or are of a release without skaidb.maintenance.
+    # gateways are not ready or are of a release without skaidb.maintenance. It leaves
+    # backups to them, because its pod need not have their credentials.
     start_gateway() {
     	[[ -z $gateway ]] || ! kill -0 "$gateway" 2>/dev/null || return 0
     	echo 'local all all trust' >/tmp/pg_hba.conf
     	skaidb-gateway --listen="unix:$PGHOST/.s.PGSQL.5432" --hba-file=/tmp/pg_hba.conf \
     		--http-listen= --proxy-from= --archive= --backup-schedule= --drain-delay=0 \
-    		--threads=1 --log-level=warn &
+    		--s3-endpoint= --threads=1 --log-level=warn &
     	gateway=$!
     	for _ in 1 2 3 4 5; do
     		sleep 1
@@ -424,6 +425,7 @@ data:
     	local password
     	[[ -s $MONITOR_PASSWORD_FILE ]] && ((${set[status.readyReplicas]:-0})) || return 0
     	password=$(<"$MONITOR_PASSWORD_FILE")
+    	password=${password%$'\r'}
     	[[ $password != "$monitor_password" ]] || return 0
     	PASSWORD=$password sql <<-'END' || return
     		\getenv password PASSWORD
@@ -487,7 +489,7 @@ data:
     scrape_configs:
       - job_name: skaidb-gateway
         scheme: https
-        tls_config: {ca_file: /etc/skaidb-tls/ca.crt, server_name: skaidb}
+        tls_config: {ca_file: /etc/skaidb-tls/ca.crt, server_name: "skaidb"}
         basic_auth: {username: skaidb_monitor, password_file: /etc/skaidb-monitoring/password}
         kubernetes_sd_configs:
           - role: pod
@@ -500,7 +502,7 @@ data:
           - {source_labels: [__meta_kubernetes_pod_name], target_label: instance}
       - job_name: skaidb-storage
         scheme: https
-        tls_config: {ca_file: /etc/skaidb-tls/ca.crt, server_name: skaidb}
+        tls_config: {ca_file: /etc/skaidb-tls/ca.crt, server_name: "skaidb"}
         basic_auth: {username: skaidb_monitor, password_file: /etc/skaidb-monitoring/password}
         kubernetes_sd_configs:
           - role: pod
@@ -541,14 +543,14 @@ metadata:
   name: skaidb-controller
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: skaidb-controller}
 subjects:
-  - {kind: ServiceAccount, name: skaidb-controller}
+  - {kind: ServiceAccount, name: "skaidb-controller"}
 ---
 # Source: skaidb/templates/gateways.yaml
 # Applications connect to skaidb:5432.
 apiVersion: v1
 kind: Service
 metadata:
-  name: skaidb
+  name: "skaidb"
 spec:
   type: ClusterIP
   selector: {app.kubernetes.io/name: "skaidb", app.kubernetes.io/component: gateway}
@@ -586,74 +588,127 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: "skaidb", app.kubernetes.io/component: controller}
       annotations:
-        skaidb/script: "c55f9075548f1f4ba46ce7972cd3d49b8e1e76b90df762a7e7cf71b0d1530491"
+        skaidb/script: "84690fd529dae94c57c70c11e6a58569fc20ceb996716f9fdeb458b6adf4769f"
     spec:
-      serviceAccountName: skaidb-controller
+      automountServiceAccountToken: true
+      containers:
+      - command:
+        - bash
+        - /etc/skaidb-chart/controller
+        env:
+        - name: SKAIDB_SEEDS
+          valueFrom:
+            configMapKeyRef:
+              key: nodes
+              name: skaidb
+        - name: SKAIDB_CLUSTER_ID_FILE
+          value: /var/tmp/cluster.id
+        - name: SKAIDB_CLUSTER_KEY_FILE
+          value: /etc/skaidb/cluster.key
+        - name: SKAIDB_DRAIN_DELAY
+          value: 5s
+        - name: SKAIDB_HBA_FILE
+          value: /etc/skaidb-chart/pg_hba.conf
+        - name: SKAIDB_HTTP_AUTH
+          value: "on"
+        - name: SKAIDB_SUPERUSER_RESERVED_CONNECTIONS
+          value: "3"
+        - name: SKAIDB_TLS_CA_FILE
+          value: /etc/skaidb-tls/ca.crt
+        - name: SKAIDB_TLS_CERT_FILE
+          value: /etc/skaidb-tls/tls.crt
+        - name: SKAIDB_TLS_CLIENTS
+          value: required
+        - name: SKAIDB_TLS_CLUSTER
+          value: required
+        - name: SKAIDB_TLS_HTTP
+          value: "on"
+        - name: SKAIDB_TLS_KEY_FILE
+          value: /etc/skaidb-tls/tls.key
+        - name: NODES
+          value: skaidb-node
+        - name: MAX_REPLICAS
+          value: "32"
+        - name: INTERVAL
+          value: "5"
+        - name: INTERRUPT_UNPROTECTED
+          value: "false"
+        - name: RESTORE_JOB
+          value: ""
+        - name: MONITOR_PASSWORD_FILE
+          value: /etc/skaidb-monitoring/password
+        - name: PGUSER
+          value: postgres
+        image: skaidb
+        imagePullPolicy: IfNotPresent
+        name: controller
+        resources:
+          limits:
+            memory: 1Gi
+          requests:
+            cpu: 50m
+            memory: 256Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        volumeMounts:
+        - mountPath: /etc/skaidb
+          name: secret
+          readOnly: true
+        - mountPath: /etc/skaidb-tls
+          name: tls
+          readOnly: true
+        - mountPath: /etc/skaidb-chart
+          name: chart
+          readOnly: true
+        - mountPath: /var/run/postgresql
+          name: run
+        - mountPath: /tmp
+          name: tmp
+        - mountPath: /etc/skaidb-monitoring
+          name: monitoring
+          readOnly: true
+        - mountPath: /var/tmp
+          name: spill
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 999
-        runAsGroup: 999
         fsGroup: 999
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      containers:
-        - name: controller
-          command: [bash, /etc/skaidb-chart/controller]
-          env:
-            - {name: NODES, value: skaidb-node}
-            - {name: MAX_REPLICAS, value: "32"}
-            - {name: INTERVAL, value: "5"}
-            - {name: INTERRUPT_UNPROTECTED, value: "false"}
-            - {name: RESTORE_JOB, value: ""}
-            - {name: MONITOR_PASSWORD_FILE, value: /etc/skaidb-monitoring/password}
-            - {name: PGUSER, value: "postgres"}
-            - name: SKAIDB_SEEDS
-              valueFrom:
-                configMapKeyRef: {name: skaidb, key: nodes}
-            - {name: SKAIDB_CLUSTER_ID_FILE, value: "/var/tmp/cluster.id"}
-            - {name: SKAIDB_CLUSTER_KEY_FILE, value: "/etc/skaidb/cluster.key"}
-            - {name: SKAIDB_DRAIN_DELAY, value: "5s"}
-            - {name: SKAIDB_HBA_FILE, value: "/etc/skaidb-chart/pg_hba.conf"}
-            - {name: SKAIDB_HTTP_AUTH, value: "on"}
-            - {name: SKAIDB_SUPERUSER_RESERVED_CONNECTIONS, value: "3"}
-            - {name: SKAIDB_TLS_CA_FILE, value: "/etc/skaidb-tls/ca.crt"}
-            - {name: SKAIDB_TLS_CERT_FILE, value: "/etc/skaidb-tls/tls.crt"}
-            - {name: SKAIDB_TLS_CLIENTS, value: "required"}
-            - {name: SKAIDB_TLS_CLUSTER, value: "required"}
-            - {name: SKAIDB_TLS_HTTP, value: "on"}
-            - {name: SKAIDB_TLS_KEY_FILE, value: "/etc/skaidb-tls/tls.key"}
-          image: "skaidb"
-          imagePullPolicy: IfNotPresent
-          resources: {"limits":{"memory":"1Gi"},"requests":{"cpu":"50m","memory":"256Mi"}}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: secret, mountPath: /etc/skaidb, readOnly: true}
-            - {name: tls, mountPath: /etc/skaidb-tls, readOnly: true}
-            - {name: chart, mountPath: /etc/skaidb-chart, readOnly: true}
-            - {name: run, mountPath: /var/run/postgresql}
-            - {name: tmp, mountPath: /tmp}
-            - {name: monitoring, mountPath: /etc/skaidb-monitoring, readOnly: true}
-            - {name: spill, mountPath: /var/tmp}
+        runAsGroup: 999
+        runAsNonRoot: true
+        runAsUser: 999
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: skaidb-controller
       volumes:
-        - name: secret
-          secret:
-            secretName: skaidb
-            defaultMode: 288 # 0440
-            items:
-              - {key: cluster.key, path: cluster.key}
-        - name: tls
-          secret: {secretName: skaidb-tls, defaultMode: 288}
-        - name: chart
-          configMap: {name: skaidb}
-        - {name: run, emptyDir: {}}
-        - {name: tmp, emptyDir: {}}
-        - name: monitoring
-          secret: {secretName: skaidb-monitoring, defaultMode: 288, optional: true}
-        - {name: spill, emptyDir: {}}
+      - name: secret
+        secret:
+          defaultMode: 288
+          items:
+          - key: cluster.key
+            path: cluster.key
+          secretName: skaidb
+      - name: tls
+        secret:
+          defaultMode: 288
+          secretName: skaidb-tls
+      - configMap:
+          name: skaidb
+        name: chart
+      - emptyDir: {}
+        name: run
+      - emptyDir: {}
+        name: tmp
+      - name: monitoring
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: skaidb-monitoring
+      - emptyDir: {}
+        name: spill
 
 ---
 # Source: skaidb/templates/gateways.yaml
@@ -672,92 +727,149 @@ spec:
       labels: {app.kubernetes.io/name: "skaidb", app.kubernetes.io/component: gateway}
     spec:
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 30
+      containers:
+      - args:
+        - gateway
+        command:
+        - bash
+        - /etc/skaidb-chart/start
+        env:
+        - name: SKAIDB_SEEDS
+          valueFrom:
+            configMapKeyRef:
+              key: nodes
+              name: skaidb
+        - name: SKAIDB_CLUSTER_ID_FILE
+          value: /var/tmp/cluster.id
+        - name: SKAIDB_CLUSTER_KEY_FILE
+          value: /etc/skaidb/cluster.key
+        - name: SKAIDB_DRAIN_DELAY
+          value: 5s
+        - name: SKAIDB_HBA_FILE
+          value: /etc/skaidb-chart/pg_hba.conf
+        - name: SKAIDB_HTTP_AUTH
+          value: "on"
+        - name: SKAIDB_SUPERUSER_RESERVED_CONNECTIONS
+          value: "3"
+        - name: SKAIDB_TLS_CA_FILE
+          value: /etc/skaidb-tls/ca.crt
+        - name: SKAIDB_TLS_CERT_FILE
+          value: /etc/skaidb-tls/tls.crt
+        - name: SKAIDB_TLS_CLIENTS
+          value: required
+        - name: SKAIDB_TLS_CLUSTER
+          value: required
+        - name: SKAIDB_TLS_HTTP
+          value: "on"
+        - name: SKAIDB_TLS_KEY_FILE
+          value: /etc/skaidb-tls/tls.key
+        - name: POSTGRES_PASSWORD_FILE
+          value: /etc/skaidb/password
+        image: skaidb
+        imagePullPolicy: IfNotPresent
+        livenessProbe:
+          failureThreshold: 6
+          httpGet:
+            path: /healthz
+            port: http
+            scheme: HTTPS
+          timeoutSeconds: 5
+        name: gateway
+        ports:
+        - containerPort: 5432
+          name: sql
+        - containerPort: 7480
+          name: http
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: http
+            scheme: HTTPS
+          periodSeconds: 5
+          timeoutSeconds: 3
+        resources:
+          limits:
+            memory: 2Gi
+          requests:
+            cpu: 500m
+            memory: 2Gi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 43200
+          httpGet:
+            path: /healthz
+            port: http
+            scheme: HTTPS
+          periodSeconds: 2
+        volumeMounts:
+        - mountPath: /etc/skaidb
+          name: secret
+          readOnly: true
+        - mountPath: /etc/skaidb-tls
+          name: tls
+          readOnly: true
+        - mountPath: /etc/skaidb-chart
+          name: chart
+          readOnly: true
+        - mountPath: /var/run/postgresql
+          name: run
+        - mountPath: /tmp
+          name: tmp
+        - mountPath: /docker-entrypoint-initdb.d
+          name: scripts
+          readOnly: true
+        - mountPath: /var/tmp
+          name: spill
       enableServiceLinks: false
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 999
-        runAsGroup: 999
         fsGroup: 999
         fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
+        runAsGroup: 999
+        runAsNonRoot: true
+        runAsUser: 999
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 30
       topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels: {app.kubernetes.io/name: "skaidb", app.kubernetes.io/component: gateway}
-      containers:
-        - name: gateway
-          command: [bash, /etc/skaidb-chart/start]
-          args: [gateway]
-          env:
-            - name: SKAIDB_SEEDS
-              valueFrom:
-                configMapKeyRef: {name: skaidb, key: nodes}
-            - {name: SKAIDB_CLUSTER_ID_FILE, value: "/var/tmp/cluster.id"}
-            - {name: SKAIDB_CLUSTER_KEY_FILE, value: "/etc/skaidb/cluster.key"}
-            - {name: SKAIDB_DRAIN_DELAY, value: "5s"}
-            - {name: SKAIDB_HBA_FILE, value: "/etc/skaidb-chart/pg_hba.conf"}
-            - {name: SKAIDB_HTTP_AUTH, value: "on"}
-            - {name: SKAIDB_SUPERUSER_RESERVED_CONNECTIONS, value: "3"}
-            - {name: SKAIDB_TLS_CA_FILE, value: "/etc/skaidb-tls/ca.crt"}
-            - {name: SKAIDB_TLS_CERT_FILE, value: "/etc/skaidb-tls/tls.crt"}
-            - {name: SKAIDB_TLS_CLIENTS, value: "required"}
-            - {name: SKAIDB_TLS_CLUSTER, value: "required"}
-            - {name: SKAIDB_TLS_HTTP, value: "on"}
-            - {name: SKAIDB_TLS_KEY_FILE, value: "/etc/skaidb-tls/tls.key"}
-            - {name: POSTGRES_PASSWORD_FILE, value: /etc/skaidb/password}
-          ports:
-            - {name: sql, containerPort: 5432}
-            - {name: http, containerPort: 7480}
-          # The port opens after the setup scripts, which must not be interrupted.
-          startupProbe:
-            httpGet: {path: /healthz, port: http, scheme: HTTPS}
-            periodSeconds: 2
-            failureThreshold: 43200
-          livenessProbe:
-            httpGet: {path: /healthz, port: http, scheme: HTTPS}
-            timeoutSeconds: 5
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: HTTPS}
-            periodSeconds: 5
-            timeoutSeconds: 3
-          image: "skaidb"
-          imagePullPolicy: IfNotPresent
-          resources: {"limits":{"memory":"2Gi"},"requests":{"cpu":"500m","memory":"2Gi"}}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: secret, mountPath: /etc/skaidb, readOnly: true}
-            - {name: tls, mountPath: /etc/skaidb-tls, readOnly: true}
-            - {name: chart, mountPath: /etc/skaidb-chart, readOnly: true}
-            - {name: run, mountPath: /var/run/postgresql}
-            - {name: tmp, mountPath: /tmp}
-            - {name: scripts, mountPath: /docker-entrypoint-initdb.d, readOnly: true}
-            - {name: spill, mountPath: /var/tmp}
+      - labelSelector:
+          matchLabels:
+            app.kubernetes.io/component: gateway
+            app.kubernetes.io/name: skaidb
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
       volumes:
-        - name: secret
-          secret:
-            secretName: skaidb
-            defaultMode: 288 # 0440
-            items:
-              - {key: cluster.key, path: cluster.key}
-              - {key: password, path: password}
-        - name: tls
-          secret: {secretName: skaidb-tls, defaultMode: 288}
-        - name: chart
-          configMap: {name: skaidb}
-        - {name: run, emptyDir: {}}
-        - {name: tmp, emptyDir: {}}
-        - name: scripts
-          configMap:
-            name: skaidb-initdb
-            optional: true
-        - {name: spill, emptyDir: {}}
+      - name: secret
+        secret:
+          defaultMode: 288
+          items:
+          - key: cluster.key
+            path: cluster.key
+          - key: password
+            path: password
+          secretName: skaidb
+      - name: tls
+        secret:
+          defaultMode: 288
+          secretName: skaidb-tls
+      - configMap:
+          name: skaidb
+        name: chart
+      - emptyDir: {}
+        name: run
+      - emptyDir: {}
+        name: tmp
+      - configMap:
+          name: skaidb-initdb
+          optional: true
+        name: scripts
+      - emptyDir: {}
+        name: spill
 ---
 # Source: skaidb/templates/nodes.yaml
 apiVersion: apps/v1
@@ -780,100 +892,149 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: "skaidb", app.kubernetes.io/component: node}
     spec:
-      automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 60
-      enableServiceLinks: false
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 999
-        runAsGroup: 999
-        fsGroup: 999
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      topologySpreadConstraints:
-        - topologyKey: topology.kubernetes.io/zone
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          labelSelector:
-            matchLabels: {app.kubernetes.io/name: "skaidb", app.kubernetes.io/component: node}
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
-            - topologyKey: kubernetes.io/hostname
-              labelSelector:
-                matchLabels: {app.kubernetes.io/name: "skaidb", app.kubernetes.io/component: node}
+          - labelSelector:
+              matchLabels:
+                app.kubernetes.io/component: node
+                app.kubernetes.io/name: skaidb
+            topologyKey: kubernetes.io/hostname
+      automountServiceAccountToken: false
       containers:
-        - name: node
-          command: [bash, /etc/skaidb-chart/start]
-          args: [node]
-          env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef: {fieldPath: metadata.name}
-            - name: SKAIDB_ADVERTISE
-              value: $(POD_NAME).skaidb-node:7433
-            # Kubernetes copies this label from the machine since version 1.35.
-            - name: SKAIDB_ZONE
-              valueFrom:
-                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
-            - name: SKAIDB_JOIN
-              valueFrom:
-                configMapKeyRef: {name: skaidb, key: nodes}
-            - {name: SKAIDB_CLUSTER_KEY_FILE, value: "/etc/skaidb/cluster.key"}
-            - {name: SKAIDB_HTTP_AUTH, value: "on"}
-            - {name: SKAIDB_TLS_CA_FILE, value: "/etc/skaidb-tls/ca.crt"}
-            - {name: SKAIDB_TLS_CERT_FILE, value: "/etc/skaidb-tls/tls.crt"}
-            - {name: SKAIDB_TLS_CLUSTER, value: "required"}
-            - {name: SKAIDB_TLS_HTTP, value: "on"}
-            - {name: SKAIDB_TLS_KEY_FILE, value: "/etc/skaidb-tls/tls.key"}
-          ports:
-            - {name: cluster, containerPort: 7433}
-            - {name: http, containerPort: 7481}
-          # Recovery after a crash comes before the HTTP listener.
-          startupProbe:
-            httpGet: {path: /healthz, port: http, scheme: HTTPS}
-            periodSeconds: 5
-            failureThreshold: 360
-          # A restart does not help a node that waits for the others.
-          livenessProbe:
-            httpGet: {path: /healthz, port: http, scheme: HTTPS}
-            timeoutSeconds: 5
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: HTTPS}
-            periodSeconds: 5
-            timeoutSeconds: 3
-          image: "skaidb"
-          imagePullPolicy: IfNotPresent
-          resources: {"limits":{"memory":"4Gi"},"requests":{"cpu":"1","memory":"4Gi"}}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: secret, mountPath: /etc/skaidb, readOnly: true}
-            - {name: tls, mountPath: /etc/skaidb-tls, readOnly: true}
-            - {name: chart, mountPath: /etc/skaidb-chart, readOnly: true}
-            - {name: run, mountPath: /var/run/postgresql}
-            - {name: tmp, mountPath: /tmp}
-            - {name: data, mountPath: /var/lib/postgresql/data}
+      - args:
+        - node
+        command:
+        - bash
+        - /etc/skaidb-chart/start
+        env:
+        - name: POD_NAME
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.name
+        - name: SKAIDB_ADVERTISE
+          value: $(POD_NAME).skaidb-node:7433
+        - name: SKAIDB_ZONE
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.labels['topology.kubernetes.io/zone']
+        - name: SKAIDB_JOIN
+          valueFrom:
+            configMapKeyRef:
+              key: nodes
+              name: skaidb
+        - name: SKAIDB_CLUSTER_KEY_FILE
+          value: /etc/skaidb/cluster.key
+        - name: SKAIDB_HTTP_AUTH
+          value: "on"
+        - name: SKAIDB_TLS_CA_FILE
+          value: /etc/skaidb-tls/ca.crt
+        - name: SKAIDB_TLS_CERT_FILE
+          value: /etc/skaidb-tls/tls.crt
+        - name: SKAIDB_TLS_CLUSTER
+          value: required
+        - name: SKAIDB_TLS_HTTP
+          value: "on"
+        - name: SKAIDB_TLS_KEY_FILE
+          value: /etc/skaidb-tls/tls.key
+        image: skaidb
+        imagePullPolicy: IfNotPresent
+        livenessProbe:
+          failureThreshold: 6
+          httpGet:
+            path: /healthz
+            port: http
+            scheme: HTTPS
+          timeoutSeconds: 5
+        name: node
+        ports:
+        - containerPort: 7433
+          name: cluster
+        - containerPort: 7481
+          name: http
+        readinessProbe:
+          httpGet:
+            path: /readyz
+            port: http
+            scheme: HTTPS
+          periodSeconds: 5
+          timeoutSeconds: 3
+        resources:
+          limits:
+            memory: 4Gi
+          requests:
+            cpu: "1"
+            memory: 4Gi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 360
+          httpGet:
+            path: /healthz
+            port: http
+            scheme: HTTPS
+          periodSeconds: 5
+        volumeMounts:
+        - mountPath: /etc/skaidb
+          name: secret
+          readOnly: true
+        - mountPath: /etc/skaidb-tls
+          name: tls
+          readOnly: true
+        - mountPath: /etc/skaidb-chart
+          name: chart
+          readOnly: true
+        - mountPath: /var/run/postgresql
+          name: run
+        - mountPath: /tmp
+          name: tmp
+        - mountPath: /var/lib/postgresql/data
+          name: data
+      enableServiceLinks: false
+      securityContext:
+        fsGroup: 999
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 999
+        runAsNonRoot: true
+        runAsUser: 999
+        seccompProfile:
+          type: RuntimeDefault
+      terminationGracePeriodSeconds: 60
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
+            app.kubernetes.io/component: node
+            app.kubernetes.io/name: skaidb
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: DoNotSchedule
       volumes:
-        - name: secret
-          secret:
-            secretName: skaidb
-            defaultMode: 288 # 0440
-            items:
-              - {key: cluster.key, path: cluster.key}
-        - name: tls
-          secret: {secretName: skaidb-tls, defaultMode: 288}
-        - name: chart
-          configMap: {name: skaidb}
-        - {name: run, emptyDir: {}}
-        - {name: tmp, emptyDir: {}}
+      - name: secret
+        secret:
+          defaultMode: 288
+          items:
+          - key: cluster.key
+            path: cluster.key
+          secretName: skaidb
+      - name: tls
+        secret:
+          defaultMode: 288
+          secretName: skaidb-tls
+      - configMap:
+          name: skaidb
+        name: chart
+      - emptyDir: {}
+        name: run
+      - emptyDir: {}
+        name: tmp
   volumeClaimTemplates:
     - metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]
         resources:
-          requests: {storage: 50Gi}
+          requests: {storage: "50Gi"}

@@ -4,11 +4,11 @@
 {{- end }}
 
 {{- define "skaidb.tlsSecret" -}}
-{{ .Values.tls.secretName | default (print .Release.Name "-tls") }}
+{{ .Values.tls.secretName | default (print .Release.Name "-tls") | quote }}
 {{- end }}
 
 {{- define "skaidb.monitoringSecret" -}}
-{{ .Values.monitoring.secretName | default (print .Release.Name "-monitoring") }}
+{{ .Values.monitoring.secretName | default (print .Release.Name "-monitoring") | quote }}
 {{- end }}
 
 {{/* A variable's value, which Kubernetes must not expand. */}}
@@ -53,7 +53,7 @@ For a list of the root, the name of a value, its map of options, and the program
 {{- $_ := set $common "backup.key_file" "/etc/skaidb-backup/backup.key" }}
 {{- end }}
 {{- $variables := dict }}
-{{- range concat (list $common $values.settings) (rest .) }}
+{{- range concat (list $common) (rest .) }}
 {{- range $name, $value := . }}
 {{- $_ := set $variables (regexReplaceAll "[.-]" (upper $name) "_") $value }}
 {{- end }}
@@ -65,12 +65,12 @@ For a list of the root, the name of a value, its map of options, and the program
 {{- end }}
 {{- end }}
 
-{{/* The controller's gateway may run jobs too, so it gets the same options. */}}
 {{- define "skaidb.gatewaySettings" -}}
-{{- $own := dict
+{{- $defaults := dict
   "cluster.id_file" "/var/tmp/cluster.id"
   "hba_file" "/etc/skaidb-chart/pg_hba.conf"
   "tls.clients" .Values.tls.clients }}
+{{- $own := dict }}
 {{- with .Values.backup }}
 {{- if .archive }}{{ $_ := set $own "archive" .archive }}{{ end }}
 {{- if .schedule }}
@@ -80,11 +80,11 @@ For a list of the root, the name of a value, its map of options, and the program
 {{- end -}}
 - name: SKAIDB_SEEDS
   valueFrom:
-    configMapKeyRef: {name: {{ .Release.Name }}, key: nodes}
-{{- include "skaidb.settings" (list . $own .Values.gateways.settings) }}
+    configMapKeyRef: {name: {{ .Release.Name | quote }}, key: nodes}
+{{- include "skaidb.settings" (list . $defaults .Values.settings $own .Values.gateways.settings) }}
 {{- end }}
 
-{{/* The fields that all pods have, for a list of the root and a component's values. */}}
+{{/* The fields that all pods have. */}}
 {{- define "skaidb.pod" -}}
 enableServiceLinks: false
 securityContext:
@@ -94,15 +94,15 @@ securityContext:
   fsGroup: 999
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
-{{- with (first .).Values.imagePullSecrets }}
+{{- with .Values.imagePullSecrets }}
 imagePullSecrets: {{ toJson . }}
-{{- end }}
-{{- with (last .).podSpec }}
-{{ toYaml . }}
 {{- end }}
 {{- end }}
 
-{{/* The same for containers. It ends with the mounts, to which the caller may add. */}}
+{{/*
+The same for containers, for a list of the root and a component's values. It ends with the
+mounts, to which the caller may add.
+*/}}
 {{- define "skaidb.container" -}}
 {{- $values := (first .).Values -}}
 image: {{ $values.image | quote }}
@@ -118,14 +118,8 @@ volumeMounts:
   - {name: chart, mountPath: /etc/skaidb-chart, readOnly: true}
   - {name: run, mountPath: /var/run/postgresql}
   - {name: tmp, mountPath: /tmp}
-  {{- if $values.backup.credentialsSecret }}
-  - {name: s3, mountPath: /etc/skaidb-s3, readOnly: true}
-  {{- end }}
   {{- if $values.backup.keySecret }}
   - {name: backup-key, mountPath: /etc/skaidb-backup, readOnly: true}
-  {{- end }}
-  {{- range $values.volumeMounts }}
-  - {{ toJson . }}
   {{- end }}
 {{- end }}
 
@@ -134,7 +128,7 @@ volumeMounts:
 {{- $root := first . -}}
 - name: secret
   secret:
-    secretName: {{ $root.Values.secretName | default $root.Release.Name }}
+    secretName: {{ $root.Values.secretName | default $root.Release.Name | quote }}
     defaultMode: 288 # 0440
     items:
       {{- range rest . }}
@@ -143,19 +137,26 @@ volumeMounts:
 - name: tls
   secret: {secretName: {{ include "skaidb.tlsSecret" $root }}, defaultMode: 288}
 - name: chart
-  configMap: {name: {{ $root.Release.Name }}}
+  configMap: {name: {{ $root.Release.Name | quote }}}
 - {name: run, emptyDir: {}}
 - {name: tmp, emptyDir: {}}
-{{- with $root.Values.backup.credentialsSecret }}
-- name: s3
-  secret: {secretName: {{ . }}, defaultMode: 288}
-{{- end }}
 {{- with $root.Values.backup.keySecret }}
 - name: backup-key
-  secret: {secretName: {{ . }}, defaultMode: 288}
+  secret: {secretName: {{ . | quote }}, defaultMode: 288}
 {{- end }}
-{{- range $root.Values.volumes }}
-- {{ toJson . }}
+{{- end }}
+
+{{/* The controller has neither of these two. */}}
+{{- define "skaidb.s3Mount" -}}
+{{- if .Values.backup.credentialsSecret -}}
+- {name: s3, mountPath: /etc/skaidb-s3, readOnly: true}
+{{- end }}
+{{- end }}
+
+{{- define "skaidb.s3Volume" -}}
+{{- with .Values.backup.credentialsSecret -}}
+- name: s3
+  secret: {secretName: {{ . | quote }}, defaultMode: 288}
 {{- end }}
 {{- end }}
 

@@ -1,4 +1,52 @@
+{{- /*
+The controller's gateway gets the options of the others, also those in gateways.env and the
+variables that these mention. It gets none for S3, because the pod lacks their identity.
+*/}}
+{{- define "skaidb.controllerGatewayEnv" -}}
+{{- $given := .Values.gateways.env | default list }}
+{{- $env := list }}
+{{- range concat (include "skaidb.gatewaySettings" . | fromYamlArray) $given }}
+{{- if and (not (hasPrefix "SKAIDB_S3_" .name))
+  (or (hasPrefix "SKAIDB_" .name) (contains (printf "$(%s)" .name) (toJson $given))) }}
+{{- $env = append $env . }}
+{{- end }}
+{{- end }}
+{{- toYaml $env }}
+{{- end }}
+
+{{- define "skaidb.controllerAccount" -}}
+{{- $given := .Values.controller.podSpec | default dict }}
+{{- coalesce $given.serviceAccountName $given.serviceAccount (print .Release.Name "-controller") }}
+{{- end }}
+
+{{- define "skaidb.controllerPod" -}}
+serviceAccountName: {{ include "skaidb.controllerAccount" . | quote }}
+automountServiceAccountToken: true
+{{ include "skaidb.pod" . }}
+containers:
+  - name: controller
+    command: [bash, /etc/skaidb-chart/controller]
+    env:
+      {{- include "skaidb.controllerGatewayEnv" . | nindent 6 }}
+      - {name: NODES, value: {{ .Release.Name }}-node}
+      - {name: MAX_REPLICAS, value: "{{ .Values.nodes.maxReplicas }}"}
+      - {name: INTERVAL, value: "{{ .Values.controller.intervalSeconds }}"}
+      - {name: INTERRUPT_UNPROTECTED, value: "{{ .Values.controller.interruptUnprotectedTables }}"}
+      - {name: RESTORE_JOB, value: "{{ include "skaidb.restoreJob" . }}"}
+      - {name: MONITOR_PASSWORD_FILE, value: /etc/skaidb-monitoring/password}
+      - {name: PGUSER, value: {{ include "skaidb.value" .Values.controller.role }}}
+    {{- include "skaidb.container" (list . .Values.controller) | nindent 4 }}
+      - {name: monitoring, mountPath: /etc/skaidb-monitoring, readOnly: true}
+      - {name: spill, mountPath: /var/tmp}
+volumes:
+  {{- include "skaidb.volumes" (list . "cluster.key") | nindent 2 }}
+  - name: monitoring
+    secret: {secretName: {{ include "skaidb.monitoringSecret" . }}, defaultMode: 288, optional: true}
+  - {name: spill, emptyDir: {}}
+{{- end }}
+
 {{- $name := print .Release.Name "-controller" }}
+{{- $account := include "skaidb.controllerAccount" . }}
 {{- $nodes := print .Release.Name "-node" }}
 {{- $labels := include "skaidb.labels" (list . "controller") }}
 {{- $job := include "skaidb.restoreJob" . }}
@@ -7,12 +55,14 @@
 {{- range until (int .Values.nodes.maxReplicas) }}
 {{- $pods = append $pods (printf "%s-%d" $nodes .) }}
 {{- $claims = append $claims (printf "data-%s-%d" $nodes .) }}
-{{- end -}}
+{{- end }}
+{{- if eq $account $name -}}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: {{ $name }}
 ---
+{{ end -}}
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -42,7 +92,7 @@ metadata:
   name: {{ $name }}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ $name }}}
 subjects:
-  - {kind: ServiceAccount, name: {{ $name }}}
+  - {kind: ServiceAccount, name: {{ $account | quote }}}
 ---
 # Updates and scales the nodes. The database does not depend on it.
 apiVersion: apps/v1
@@ -60,28 +110,7 @@ spec:
       annotations:
         skaidb/script: {{ .Files.Get "files/controller" | sha256sum | quote }}
     spec:
-      serviceAccountName: {{ $name }}
-      {{- include "skaidb.pod" (list . .Values.controller) | nindent 6 }}
-      containers:
-        - name: controller
-          command: [bash, /etc/skaidb-chart/controller]
-          env:
-            - {name: NODES, value: {{ $nodes }}}
-            - {name: MAX_REPLICAS, value: "{{ .Values.nodes.maxReplicas }}"}
-            - {name: INTERVAL, value: "{{ .Values.controller.intervalSeconds }}"}
-            - {name: INTERRUPT_UNPROTECTED, value: "{{ .Values.controller.interruptUnprotectedTables }}"}
-            - {name: RESTORE_JOB, value: "{{ $job }}"}
-            - {name: MONITOR_PASSWORD_FILE, value: /etc/skaidb-monitoring/password}
-            - {name: PGUSER, value: {{ include "skaidb.value" .Values.controller.role }}}
-            {{- include "skaidb.gatewaySettings" . | nindent 12 }}
-          {{- include "skaidb.container" (list . .Values.controller) | nindent 10 }}
-            - {name: monitoring, mountPath: /etc/skaidb-monitoring, readOnly: true}
-            - {name: spill, mountPath: /var/tmp}
-      volumes:
-        {{- include "skaidb.volumes" (list . "cluster.key") | nindent 8 }}
-        - name: monitoring
-          secret: {secretName: {{ include "skaidb.monitoringSecret" . }}, defaultMode: 288, optional: true}
-        - {name: spill, emptyDir: {}}
+      {{- include "skaidb.podSpec" (list . "skaidb.controllerPod" .Values.controller) | nindent 6 }}
 {{- if .Values.controller.guardReplicas }}
 {{- $policy := printf "%s.%s" $nodes .Release.Namespace }}
 ---
@@ -103,7 +132,7 @@ spec:
     # A scale of 0 has no field "replicas".
     - expression: >-
         object.?spec.?replicas.orValue(0) == oldObject.?spec.?replicas.orValue(0) ||
-        request.userInfo.username == "system:serviceaccount:{{ .Release.Namespace }}:{{ $name }}"
+        request.userInfo.username == "system:serviceaccount:{{ .Release.Namespace }}:{{ $account }}"
       message: >-
         skaidb's nodes must be drained before they stop, so {{ $name }} scales them.
         Set the chart's value nodes.replicas instead.

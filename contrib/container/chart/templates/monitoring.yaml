@@ -12,7 +12,7 @@ data:
       {{- range $component, $job := $jobs }}
       - job_name: {{ $job }}
         scheme: https
-        tls_config: {ca_file: /etc/skaidb-tls/ca.crt, server_name: {{ $.Release.Name }}}
+        tls_config: {ca_file: /etc/skaidb-tls/ca.crt, server_name: {{ $.Release.Name | quote }}}
         basic_auth: {username: skaidb_monitor, password_file: /etc/skaidb-monitoring/password}
         kubernetes_sd_configs:
           - role: pod
@@ -45,7 +45,7 @@ spec:
     - port: http
       scheme: https
       tlsConfig:
-        serverName: {{ $.Release.Name }}
+        serverName: {{ $.Release.Name | quote }}
         ca:
           secret: {name: {{ include "skaidb.tlsSecret" $ }}, key: ca.crt}
       basicAuth:
@@ -61,8 +61,10 @@ spec:
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
-  name: {{ $.Release.Name }}
+  name: {{ $.Release.Name | quote }}
   labels: {{ toJson $.Values.monitoring.labels }}
 spec:
-  {{- . | trim | nindent 2 }}
+  {{- $rules := fromYaml . }}
+  {{- with $rules.Error }}{{ fail (print "monitoring.rules: " .) }}{{ end }}
+  {{- toYaml $rules | nindent 2 }}
 {{- end }}

@@ -1,26 +1,36 @@
-{{- define "skaidb.restorePod" -}}
+{{- define "skaidb.restoringNodePod" -}}
 {{- $first := print .Release.Name "-node-0" -}}
 {{- $own := dict "bootstrap" false "init_only" true "http_listen" "" "alias" $first
   "advertise" (printf "%s.%s-node:7433" $first .Release.Name)
   "restore" .Values.restore.from "restore_partial" .Values.restore.partial }}
 {{- with .Values.restore.until }}{{ $_ := set $own "until" . }}{{ end -}}
-restartPolicy: Never
 automountServiceAccountToken: false
-{{ include "skaidb.pod" (list . .Values.nodes) }}
+{{ include "skaidb.pod" . }}
 containers:
-  - name: restore
-    args: [node]
+  - name: node
     env:
-      {{- include "skaidb.settings" (list . .Values.nodes.settings $own) | trim | nindent 6 }}
-      {{- range .Values.nodes.env }}
-      - {{ toJson . }}
-      {{- end }}
+      # The job stands in for that pod, also in the variables of nodes.env.
+      - {name: POD_NAME, value: {{ $first }}}
+      {{- include "skaidb.settings" (list . .Values.settings .Values.nodes.settings $own) | trim | nindent 6 }}
     {{- include "skaidb.container" (list . .Values.nodes) | nindent 4 }}
+      {{- include "skaidb.s3Mount" . | nindent 6 }}
       - {name: data, mountPath: /var/lib/postgresql/data}
 volumes:
   {{- include "skaidb.volumes" (list . "cluster.key") | nindent 2 }}
+  {{- include "skaidb.s3Volume" . | nindent 2 }}
   - name: data
     persistentVolumeClaim: {claimName: data-{{ $first }}}
+{{- end }}
+
+{{- /* The job has the nodes' values, except those that would keep it from ending. */}}
+{{- define "skaidb.restorePod" -}}
+{{- $pod := include "skaidb.restoringNodePod" . | fromYaml }}
+{{- include "skaidb.addValues" (list . $pod .Values.nodes) }}
+{{- $container := omit (first $pod.containers)
+  "command" "lifecycle" "startupProbe" "livenessProbe" "readinessProbe" }}
+{{- include "skaidb.merge" (list $container (dict "name" "restore" "args" (list "node"))) }}
+{{- $_ := set $pod "containers" (list $container) }}
+{{- toYaml (set $pod "restartPolicy" "Never") }}
 {{- end }}
 
 {{- with .Values.restore.from }}

@@ -436,13 +436,10 @@ transact(struct wt_kv *kv, const struct engine_job *job)
 		return !kv->kv.failed || kv->kv.aborted;
 	}
 	r = s->commit_transaction(s, NULL);
-	if (r == WT_ROLLBACK) {
-		/* Version 11 has already rolled back. */
-		r = ST_WT_11 ? 0 : s->rollback_transaction(s, NULL);
-		if (r != 0)
-			st_wt_die(kv->store, "rollback", r);
+	/* A commit that fails has rolled back, in both versions of the engine.
+	 * A second rollback would fail with EINVAL. */
+	if (r == WT_ROLLBACK)
 		return false;
-	}
 	if (r != 0)
 		st_wt_die(kv->store, "commit", r);
 	atomic_fetch_add(&kv->store->committed, kv->churn.written + 1);

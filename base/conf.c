@@ -7,10 +7,12 @@
 #include <strings.h>
 
 #include "base/conf_int.h"
+#include "base/text_file.h"
 
 #define CONF_MAGIC 0x434f4e46u
 /* The parser's own limit, 200 with the NUL, silently cuts longer lines. */
 #define LINE_LEN_MAX 198
+#define FILE_MAX     (16u << 20)
 
 static const struct conf_item *
 find_item(const struct conf *c, struct str name)
@@ -196,30 +198,19 @@ conf_set(struct conf *c, const struct conf_item *item, const char *text,
 
 struct file {
 	struct conf *conf;
-	FILE *f;
+	struct str rest; /* the lines that inih has yet to get */
 	const char *path;
 	int line;
-	bool too_long;
 	bool *seen;
 	struct err *err; /* the first */
 };
 
-/* Characters that look like a line end or a blank, and are neither to inih. */
-static struct err *
-check_characters(const struct file *file, const char *line)
+/* A no-break space looks like a blank, and is none to inih. */
+static bool
+has_no_break_space(const char *line)
 {
-	const char *cr = strchr(line, '\r'), *what = NULL;
-	char first = line[strspn(line, " \t")];
-
-	if (cr && cr[strspn(cr, "\r\n")])
-		what = "a carriage return without a line feed";
-	else if (first != '#' && first != ';' && strstr(line, "\xc2\xa0") &&
-		 !strpbrk(line, "'\""))
-		what = "a no-break space";
-	return what ? ERR(file->conf->arena, ERRCODE_CONFIG_FILE_ERROR,
-			  "%s:%d: the line contains %s", file->path, file->line,
-			  what)
-		    : NULL;
+	return *line != '#' && *line != ';' && strstr(line, "\xc2\xa0") &&
+	       !strpbrk(line, "'\"");
 }
 
 /* inih asks for lines; counting them here tells where an item stands. */
@@ -227,24 +218,29 @@ static char *
 read_line(char *to, int max, void *arg)
 {
 	struct file *file = arg;
-	char line[LINE_LEN_MAX + 2];
-	const char *start;
+	struct arena *a = file->conf->arena;
+	struct str line;
 
-	if (file->err || !fgets(line, sizeof line, file->f))
+	if (file->err || !file->rest.len)
 		return NULL;
+	line = text_next_line(&file->rest);
 	file->line++;
-	if (!strchr(line, '\n') && !feof(file->f)) {
-		file->too_long = true;
+	if (line.len > LINE_LEN_MAX) {
+		file->err = ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "%s:%d: line longer than %d characters", file->path,
+		    file->line, LINE_LEN_MAX);
 		return NULL;
 	}
-	ASSERT((size_t)max > strlen(line));
-	file->err = check_characters(file, line);
-	if (file->err)
-		return NULL;
 	/* inih would append an indented line to the value before it. */
-	start = line + strspn(line, " \t");
-	memcpy(to, start, strlen(start) + 1);
-	return to;
+	while (line.len && (*line.p == ' ' || *line.p == '\t'))
+		line = str_skip(line, 1);
+	ASSERT((size_t)max > line.len + 1);
+	(void)snprintf(to, (size_t)max, "%.*s\n", STR_FMT(line));
+	if (has_no_break_space(to))
+		file->err = ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "%s:%d: the line contains a no-break space", file->path,
+		    file->line);
+	return file->err ? NULL : to;
 }
 
 /* Takes quotes and a trailing # comment off a value, as in postgresql.conf.
@@ -321,31 +317,52 @@ parse_file(struct file *file)
 
 	if (file->err)
 		return file->err;
-	if (file->too_long)
-		return ERR(file->conf->arena, ERRCODE_CONFIG_FILE_ERROR,
-		    "%s:%d: line longer than %d characters", file->path,
-		    file->line, LINE_LEN_MAX);
-	if (r != 0 || ferror(file->f))
+	if (r != 0)
 		return ERR(file->conf->arena, ERRCODE_CONFIG_FILE_ERROR,
 		    "%s:%d: expected [section] or name = value", file->path,
 		    r > 0 ? r : file->line);
 	return NULL;
 }
 
+/* The file may be a pipe. Returns the problem, or NULL. */
+static const char *
+read_text(struct arena *a, FILE *f, struct str *out)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	while (b.len <= FILE_MAX && !feof(f) && !ferror(f)) {
+		void *room = buf_reserve(&b, BUFSIZ);
+
+		b.len += fread(room, 1, BUFSIZ, f);
+	}
+	*out = text_without_bom(buf_view(&b));
+	if (ferror(f))
+		return strerror(errno);
+	return b.len > FILE_MAX ? strerror(EFBIG) : text_problem(*out);
+}
+
 static struct err *
 load_file(struct conf *c, const char *path)
 {
 	struct file file = {.conf = c, .path = path};
+	FILE *f = fopen(path, "re");
+	struct arena *scratch;
+	const char *problem;
 	struct err *e;
 
 	c->loading = CONF_FROM_FILE;
-	file.f = fopen(path, "re");
-	if (!file.f)
+	if (!f)
 		return ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR,
 		    "could not open %s: %s", path, strerror(errno));
-	file.seen = NEW_N(c->arena, bool, c->count);
-	e = parse_file(&file);
-	fclose(file.f);
+	scratch = arena_new(c->arena, "configuration file");
+	problem = read_text(scratch, f, &file.rest);
+	fclose(f);
+	file.seen = NEW_N(scratch, bool, c->count);
+	e = problem ? ERR(c->arena, ERRCODE_CONFIG_FILE_ERROR, "%s: %s", path,
+			  problem)
+		    : parse_file(&file);
+	arena_free(scratch);
 	return e;
 }
 

@@ -1,7 +1,6 @@
 /* The STREAM construction over AES-256-GCM, with a key for each file. */
 #include "base/filestore_crypt.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <openssl/evp.h>
@@ -10,6 +9,7 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/filestore_backend.h"
+#include "base/text_file.h"
 
 #define FORMAT 1u
 #define KEY    32u
@@ -75,15 +75,16 @@ struct err *
 filestore_keys_parse(
     struct arena *a, struct str text, struct filestore_keys *out)
 {
-	memset(out, 0, sizeof *out);
-	for (unsigned number = 1; text.len; number++) {
-		const char *end = memchr(text.p, '\n', text.len);
-		struct str line = {
-		    text.p, end ? (size_t)(end - text.p) : text.len};
+	const char *problem = text_problem(text);
 
-		text = str_skip(text, line.len + 1);
-		while (line.len && isspace((uint8_t)line.p[line.len - 1]))
-			line.len--;
+	memset(out, 0, sizeof *out);
+	if (problem)
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "could not read backup.key_file: %s", problem);
+	text = text_without_bom(text);
+	for (unsigned number = 1; text.len; number++) {
+		struct str line = text_trimmed(text_next_line(&text));
+
 		if (!line.len || *line.p == '#')
 			continue;
 		if (out->n == FILESTORE_KEYS_MAX)

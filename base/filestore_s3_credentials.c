@@ -4,7 +4,6 @@
  *
  * No thread waits for another one's request to the token service, so each can
  * be canceled on its own. */
-#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -13,6 +12,7 @@
 #include "base/clock.h"
 #include "base/filestore_s3.h"
 #include "base/log.h"
+#include "base/text_file.h"
 
 #define FILE_MAX 65536u
 /* While the credentials are valid, a faulty token service costs one thread at
@@ -44,9 +44,9 @@ filestore_s3_load_text(struct arena *a, const char *path, struct str *out)
 
 	if (fd >= 0)
 		close(fd);
-	*out = str_of(text, code ? 0 : (size_t)n);
+	*out = text_without_bom(str_of(text, code ? 0 : (size_t)n));
 	return code ? arena_strdup(a, strerror_r(code, reason, sizeof reason))
-		    : NULL;
+		    : text_problem(*out);
 }
 
 /* Takes the text up to the delimiter off `text`, and trims it. */
@@ -58,11 +58,16 @@ take_until(struct str *text, char delimiter)
 	while (item.len < text->len && text->p[item.len] != delimiter)
 		item.len++;
 	*text = str_skip(*text, item.len + 1);
-	while (item.len && isspace((uint8_t)item.p[item.len - 1]))
-		item.len--;
-	while (item.len && isspace((uint8_t)item.p[0]))
-		item = str_skip(item, 1);
-	return item;
+	return text_trimmed(item);
+}
+
+static struct str
+unquoted(struct str value)
+{
+	return value.len >= 2 && (value.p[0] == '"' || value.p[0] == '\'') &&
+		       value.p[value.len - 1] == value.p[0]
+		   ? str_of(value.p + 1, value.len - 2)
+		   : value;
 }
 
 bool
@@ -73,12 +78,12 @@ filestore_s3_parse_credentials(
 	bool in_default = true;
 
 	while (text.len) {
-		struct str line = take_until(&text, '\n');
+		struct str line = text_next_line(&text);
 		struct str name = take_until(&line, '=');
-		const char *value = arena_cstr(a, take_until(&line, '\n'));
+		const char *value = arena_cstr(a, unquoted(text_trimmed(line)));
 
 		if (str_has_prefix(name, STR("[")))
-			in_default = str_eq(name, STR("[default]"));
+			in_default = str_has_prefix(name, STR("[default]"));
 		else if (in_default && str_ieq(name, STR("aws_access_key_id")))
 			c.key_id = value;
 		else if (in_default &&

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/filestore_s3.h"
+#include "base/text_file.h"
 
 #define PROGRESS_BYTES 65536
 #define POLL_MS        50
@@ -101,7 +102,11 @@ grace_is_over(uint64_t start_us)
 static enum s3_outcome
 outcome_of(CURLcode result, struct s3_exchange *x)
 {
-	x->why = curl_easy_strerror(result);
+	const char *problem = result == CURLE_SSL_CACERT_BADFILE
+				  ? text_pem_problem(x->ca_file)
+				  : NULL;
+
+	x->why = problem ? problem : curl_easy_strerror(result);
 	if (result == CURLE_PEER_FAILED_VERIFICATION ||
 	    result == CURLE_SSL_CACERT_BADFILE)
 		return S3_UNTRUSTED;

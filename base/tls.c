@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/metrics.h"
+#include "base/text_file.h"
 
 #define TLS_MAGIC 0x544c5343u
 /* For TLS 1.2: forward secrecy and authenticated encryption, which all
@@ -44,11 +45,14 @@ tls_error_text(unsigned long code)
 
 /* The first error is the cause; later ones only name the callers. */
 static const char *
-file_error(void)
+file_error(const char *path)
 {
 	unsigned long code = ERR_get_error();
+	const char *problem = text_pem_problem(path);
 
 	ERR_clear_error();
+	if (problem)
+		return problem;
 	if (!ERR_SYSTEM_ERROR(code) && ERR_GET_LIB(code) == ERR_LIB_PEM &&
 	    ERR_GET_REASON(code) == PEM_R_NO_START_LINE)
 		return "the file is not in PEM format";
@@ -83,7 +87,7 @@ load_certificate(struct arena *a, SSL_CTX *c, const char *path)
 	if (SSL_CTX_use_certificate_chain_file(c, path) != 1)
 		return BAD_FILE(a,
 		    "could not load server certificate file \"%s\": %s", path,
-		    file_error());
+		    file_error(path));
 	from = X509_get0_notBefore(SSL_CTX_get0_certificate(c));
 	until = X509_get0_notAfter(SSL_CTX_get0_certificate(c));
 	if (X509_cmp_current_time(until) <= 0)
@@ -157,6 +161,17 @@ no_passphrase(char *buf, int size, int writing, void *asked)
 	return -1;
 }
 
+static const char *
+why_no_key(const char *path, bool needs_passphrase)
+{
+	const char *problem = text_pem_problem(path);
+
+	if (needs_passphrase)
+		return "keys with a passphrase are not supported";
+	return problem ? problem
+		       : "the file holds no private key in PEM format";
+}
+
 static struct err *
 load_key(struct arena *a, SSL_CTX *c, const struct tls_files *f)
 {
@@ -168,14 +183,12 @@ load_key(struct arena *a, SSL_CTX *c, const struct tls_files *f)
 	in = BIO_new_file(f->key, "re");
 	if (!in)
 		return BAD_FILE(a, "could not load private key file \"%s\": %s",
-		    f->key, file_error());
+		    f->key, file_error(f->key));
 	key = PEM_read_bio_PrivateKey(in, NULL, no_passphrase, &asked);
 	BIO_free(in);
 	if (!key)
 		return BAD_FILE(a, "could not load private key file \"%s\": %s",
-		    f->key,
-		    asked ? "keys with a passphrase are not supported"
-			  : "the file holds no private key in PEM format");
+		    f->key, why_no_key(f->key, asked));
 	fits = X509_check_private_key(SSL_CTX_get0_certificate(c), key) == 1 &&
 	       SSL_CTX_use_PrivateKey(c, key) == 1;
 	EVP_PKEY_free(key);
@@ -199,7 +212,7 @@ load_revocations(struct arena *a, SSL_CTX *c, const char *path)
 		return BAD_FILE(a,
 		    "could not load certificate revocation list file \"%s\": "
 		    "%s",
-		    path, file_error());
+		    path, file_error(path));
 	X509_STORE_set_flags(
 	    store, X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL);
 	return NULL;
@@ -215,7 +228,7 @@ load_authorities(struct arena *a, SSL_CTX *c, const struct tls_files *f)
 	if (!names)
 		return BAD_FILE(a,
 		    "could not load root certificate file \"%s\": %s", f->ca,
-		    file_error());
+		    file_error(f->ca));
 	/* Clients with several certificates choose by these names. */
 	SSL_CTX_set_client_CA_list(c, names);
 	SSL_CTX_set_verify(c,

@@ -6,6 +6,7 @@
 #include <openssl/hmac.h>
 
 #include "base/memory.h"
+#include "base/text_file.h"
 
 void
 cl_proof(struct str key, char side, const uint8_t caller_nonce[CL_NONCE],
@@ -79,12 +80,17 @@ cl_cluster_key_parse(
 	struct str word = STR(CL_KEY_PREVIOUS), first = text;
 	const char *at =
 	    text.len ? memmem(text.p, text.len, word.p, word.len) : NULL;
+	const char *problem = text_problem(text);
 	struct cl_key_file file = {0};
 
 	*out = file;
+	if (problem)
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "could not read the cluster key file \"%s\": %s", path,
+		    problem);
 	if (at)
 		first.len = (size_t)(at - text.p);
-	if (!parse_key(a, first, &file.current))
+	if (!parse_key(a, text_without_bom(first), &file.current))
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "the cluster key file \"%s\" must have at least %d "
 		    "hexadecimal digits and nothing else%s",

@@ -7,6 +7,7 @@
 
 #include "base/log.h"
 #include "base/program.h"
+#include "base/text_file.h"
 #include "base/verifier.h"
 
 /* Room for a byte order mark, and for one byte too many. */
@@ -20,6 +21,7 @@ first_line(struct arena *a, const char *path, struct str *line)
 	FILE *f = fopen(path, "re");
 	size_t n = f ? fread(text, 1, LINE_MAX_BYTES, f) : 0;
 	int error = !f || ferror(f) ? errno : 0;
+	struct str rest;
 
 	if (f)
 		(void)fclose(f);
@@ -27,21 +29,15 @@ first_line(struct arena *a, const char *path, struct str *line)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "could not read password file \"%s\": %s", path,
 		    strerror(error));
-	*line = str_of(text, 0);
-	while (
-	    line->len < n && text[line->len] != '\n' && text[line->len] != '\r')
-		line->len++;
-	if (str_has_prefix(*line, STR("\xef\xbb\xbf")))
-		*line = str_skip(*line, 3);
+	rest = text_without_bom(str_of(text, n));
+	*line = text_next_line(&rest);
 	if (!line->len)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "the first line of password file \"%s\" is empty", path);
-	if (memchr(line->p, 0, line->len))
+	if (text_problem(*line))
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-		    "password file \"%s\" contains a zero byte: save it as "
-		    "UTF-8 "
-		    "text",
-		    path);
+		    "could not read password file \"%s\": %s", path,
+		    text_problem(*line));
 	return NULL;
 }
 

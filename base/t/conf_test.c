@@ -211,8 +211,8 @@ quotes_comments_and_indentation_are_read_as_in_postgresql_conf(void)
 	CHECK_STR(load_message("--config=" FILE_PATH, NULL),
 	    FILE_PATH ":1: the quotes in the value of listen do not match");
 	write_file("listen = a\rworkers = 3\r");
-	CHECK_STR(load_message("--config=" FILE_PATH, NULL), FILE_PATH
-	    ":1: the line contains a carriage return without a line feed");
+	MUST(!load("--config=" FILE_PATH, NULL, NULL, NULL));
+	CHECK(conf_int(c, "workers") == 3);
 	write_file("listen = \xc2\xa0x\n");
 	CHECK_STR(load_message("--config=" FILE_PATH, NULL),
 	    FILE_PATH ":1: the line contains a no-break space");

@@ -52,6 +52,10 @@ a_key_is_hexadecimal_and_long_enough(void)
 		     " 0011223344556677 8899aabbccddeeff\n",
 	    &key));
 	CHECK(key.current.len == CL_KEY_MIN);
+	CHECK(!parse("\xef\xbb\xbf"
+		     "00112233445566778899aabbccddeeff\r"
+		     "00112233445566778899aabbccddeeff\r",
+	    &key));
 	for (size_t n = 0; n < sizeof digits - 1; n++)
 		CHECK(cl_cluster_key_parse(
 			  vec_arena(), "f", str_of(digits, n), &key) &&

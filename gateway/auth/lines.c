@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/text_file.h"
 
 #define FILE_MAX     (4u << 20)
 #define DEPTH_MAX    10u
@@ -73,16 +74,10 @@ next_line(struct arena *a, struct str *rest, uint32_t *number)
 
 	buf_init(&b, a);
 	while (more && rest->len) {
-		size_t n = 0;
+		struct str line = text_next_line(rest);
 
-		while (
-		    n < rest->len && rest->p[n] != '\n' && rest->p[n] != '\r')
-			n++;
-		more = n && rest->p[n - 1] == '\\';
-		buf_put(&b, rest->p, n - more);
-		*rest = str_skip(*rest, n);
-		*rest =
-		    str_skip(*rest, str_has_prefix(*rest, STR("\r\n")) ? 2 : 1);
+		more = line.len && line.p[line.len - 1] == '\\';
+		buf_put(&b, line.p, line.len - more);
 		++*number;
 	}
 	return buf_view(&b);
@@ -204,20 +199,16 @@ split(struct lexer *x, const char *path, struct str rest, struct gw_line *l)
 static struct err *
 read_lines(struct lexer *x, const char *path, struct gw_lines *out)
 {
-	static const char bom[] = "\xef\xbb\xbf";
 	struct str rest = STR_NONE;
 	uint32_t number = 0;
 
 	*out = (struct gw_lines){0};
 	TRY(x->reader(x->arena, path, &rest));
-	if (rest.len && memchr(rest.p, 0, rest.len))
+	if (text_problem(rest))
 		return ERR(x->arena, ERRCODE_CONFIG_FILE_ERROR,
-		    "configuration file \"%s\" contains a zero byte: save it "
-		    "as "
-		    "UTF-8 text",
-		    path);
-	if (str_has_prefix(rest, str_c(bom)))
-		rest = str_skip(rest, strlen(bom));
+		    "could not read configuration file \"%s\": %s", path,
+		    text_problem(rest));
+	rest = text_without_bom(rest);
 	while (rest.len && x->n_tokens <= TOKENS_MAX) {
 		struct gw_line l = {.number = number + 1};
 

@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "base/buf.h"
+#include "base/text_file.h"
 #include "expr/text/charset.h"
 #include "sql/parse/lex.h"
 
@@ -250,17 +251,17 @@ gw_control_parse(struct arena *a, const char *file, struct str text,
 	const struct reading r = {a, file, out, primary != NULL};
 
 	*out = primary ? *primary : (struct gw_control){.superuser = true};
+	if (text_problem(text))
+		return ERR(a, ERRCODE_SYNTAX_ERROR,
+		    "could not read file \"%s\": %s", file, text_problem(text));
+	text = text_without_bom(text);
 	for (unsigned number = 1; text.len; number++) {
-		const char *end = memchr(text.p, '\n', text.len);
-		const struct str line =
-		    str_of(text.p, end ? (size_t)(end - text.p) : text.len);
+		const char *line = arena_cstr(a, text_next_line(&text));
 		struct buf value;
 		struct str name;
 
-		text = str_skip(text, line.len + 1);
 		buf_init(&value, a);
-		if (memchr(line.p, 0, line.len) ||
-		    !read_line(arena_cstr(a, line), &name, &value))
+		if (!read_line(line, &name, &value))
 			return ERR(a, ERRCODE_SYNTAX_ERROR,
 			    "syntax error in file \"%s\" line %u", file,
 			    number);

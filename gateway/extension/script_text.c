@@ -1,6 +1,7 @@
 #include "gateway/extension/script_text.h"
 
 #include "base/buf.h"
+#include "base/text_file.h"
 #include "expr/func.h"
 #include "sql/parse/lex.h"
 
@@ -12,14 +13,14 @@ gw_script_without_echo(struct arena *a, struct str text)
 	struct buf b;
 
 	buf_init(&b, a);
+	text = text_without_bom(text);
 	while (text.len) {
-		const char *end = memchr(text.p, '\n', text.len);
-		size_t len = end ? (size_t)(end - text.p) : text.len;
+		struct str line = text_next_line(&text);
+		const char *kept = str_has_prefix(line, STR("\\echo"))
+				       ? line.p + line.len
+				       : line.p;
 
-		if (!str_has_prefix(text, STR("\\echo")))
-			buf_put(&b, text.p, len);
-		buf_u8(&b, '\n');
-		text = str_skip(text, len + 1);
+		buf_put(&b, kept, (size_t)(text.p - kept));
 	}
 	return buf_view(&b);
 }

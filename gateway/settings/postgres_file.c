@@ -7,11 +7,12 @@
 #include <sys/stat.h>
 
 #include "base/buf.h"
+#include "base/text_file.h"
 #include "gateway/auth/lines.h"
 
 #define DEPTH_MAX 10u
 #define FILES_MAX 1000u
-#define BLANKS    " \t\r"
+#define BLANKS    " \t"
 
 /* ---- one file ---- */
 
@@ -103,17 +104,14 @@ struct err *
 gw_postgres_parse(struct arena *a, const char *path, struct str text,
     struct gw_postgres_lines *out)
 {
-	const struct str byte_order_mark = STR("\xef\xbb\xbf");
-	char *rest;
+	const char *problem = text_problem(text);
 
-	if (str_has_prefix(text, byte_order_mark))
-		text = str_skip(text, byte_order_mark.len);
-	if (text.len && memchr(text.p, 0, text.len))
-		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-		    "%s: the file contains a zero byte", path);
-	rest = arena_cstr(a, text);
-	for (uint32_t number = 1; rest; number++) {
-		const char *p = strsep(&rest, "\n");
+	if (problem)
+		return ERR(
+		    a, ERRCODE_CONFIG_FILE_ERROR, "%s: %s", path, problem);
+	text = text_without_bom(text);
+	for (uint32_t number = 1; text.len; number++) {
+		const char *p = arena_cstr(a, text_next_line(&text));
 		struct gw_postgres_line l;
 
 		p += strspn(p, BLANKS);

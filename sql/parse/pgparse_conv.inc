@@ -493,7 +493,7 @@ skip_blanks(const char *s, size_t i, size_t end)
 		while (i < end && isspace((unsigned char)s[i]))
 			i++;
 		if (i + 1 < end && s[i] == '-' && s[i + 1] == '-') {
-			while (i < end && s[i] != '\n')
+			while (i < end && s[i] != '\n' && s[i] != '\r')
 				i++;
 		} else if (i + 1 < end && s[i] == '/' && s[i + 1] == '*') {
 			int depth = 1;

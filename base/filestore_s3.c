@@ -226,8 +226,7 @@ remove_in_bulk(
 	}
 	buf_str(&b, STR("</Delete>"));
 	r.body = buf_view(&b);
-	removed = !filestore_s3_send(s, a, &r) &&
-		  !*filestore_s3_field(&r.document, "Error/Code");
+	removed = !filestore_s3_send(s, a, &r);
 	arena_free(a);
 	return removed;
 }

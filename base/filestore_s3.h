@@ -79,8 +79,16 @@ struct s3_document {
 /* On failure, *out has no fields and its root is empty. */
 bool filestore_s3_xml(
     struct arena *a, struct str text, struct s3_document *out);
+/* Whether an error document can begin like this text. */
+bool filestore_s3_begins_error(struct str text);
 /* The text of the first such field, or "". */
 const char *filestore_s3_field(const struct s3_document *d, const char *path);
+/* The code of the first error that the document reports, or "". */
+const char *filestore_s3_error_code(const struct s3_document *d);
+/* A server may send the status 200 before it knows the result. Returns the
+ * usual status of the error that such a reply reports, and otherwise `status`.
+ */
+long filestore_s3_status(long status, const struct s3_document *d);
 /* Adds the names directly below `prefix` that a page of a listing has. */
 bool filestore_s3_names(const struct s3_document *page, const char *prefix,
     struct filestore_names *names);
@@ -212,7 +220,7 @@ struct s3_signer {
 	uint64_t epoch; /* grows when a reload replaces the credentials */
 };
 
-/* Reads a file of at most 64 kB. Returns the problem, or NULL. */
+/* Reads a text file of at most 64 kB. Returns the problem, or NULL. */
 const char *filestore_s3_load_text(
     struct arena *a, const char *path, struct str *out);
 /* Takes the profile "default" of a shared credentials file. Returns false, and
@@ -256,12 +264,13 @@ struct s3_request {
 	size_t len;
 	bool creates;     /* it begins an object, and so names its encryption */
 	const char *root; /* of the XML reply; NULL: none is expected */
+	bool needs_etag;  /* a reply without one is incomplete */
 	bool lengthy;     /* the server may work for long before it replies */
 	bool cleanup;     /* gives up early on a server that is failing */
 	bool quiet;       /* keeps the description of an earlier failure */
 
 	/* Results. */
-	long status;
+	long status; /* by filestore_s3_status */
 	const char *etag;
 	bool etag_differs; /* it is an MD5 sum, but not that of `body` */
 	bool encrypted;    /* the request or the reply names an encryption */

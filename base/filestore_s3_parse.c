@@ -11,6 +11,7 @@
 #define ELEMENT_PATH_MAX 200u
 #define FIELD_BYTES_MAX  16384u
 #define CODE_MAX         48u
+#define CODES_PER_STATUS 16u
 #define FIELDS_MAX       100000u
 
 /* ---- XML ---- */
@@ -82,6 +83,28 @@ doctype_ev(
 	XML_StopParser(p->parser, XML_FALSE);
 }
 
+/* A busy server sends white space to keep the connection open. */
+static struct str
+skip_space(struct str text)
+{
+	while (text.len && *text.p && strchr(" \t\r\n", *text.p))
+		text = str_skip(text, 1);
+	return text;
+}
+
+bool
+filestore_s3_begins_error(struct str text)
+{
+	static const char *const starts[] = {"<?xml", "<Error"};
+	struct str rest = skip_space(text);
+
+	for (size_t i = 0; i < sizeof starts / sizeof *starts; i++)
+		if (rest.len && (str_has_prefix(rest, str_c(starts[i])) ||
+				    str_has_prefix(str_c(starts[i]), rest)))
+			return true;
+	return false;
+}
+
 bool
 filestore_s3_xml(struct arena *a, struct str text, struct s3_document *out)
 {
@@ -91,9 +114,7 @@ filestore_s3_xml(struct arena *a, struct str text, struct s3_document *out)
 	*out = (struct s3_document){.root = ""};
 	if (!p.parser)
 		return false;
-	/* A busy server sends white space to keep the connection open. */
-	while (text.len && *text.p && strchr(" \t\r\n", *text.p))
-		text = str_skip(text, 1);
+	text = skip_space(text);
 	buf_init(&p.path, a);
 	buf_init(&p.text, a);
 	XML_SetUserData(p.parser, &p);
@@ -159,6 +180,58 @@ filestore_s3_names(const struct s3_document *page, const char *prefix,
 			return false;
 	}
 	return true;
+}
+
+/* ---- errors ---- */
+
+/* The token service and a bulk deletion put <Error> below the root. */
+const char *
+filestore_s3_error_code(const struct s3_document *d)
+{
+	return filestore_s3_field(
+	    d, strcmp(d->root, "Error") == 0 ? "Code" : "Error/Code");
+}
+
+/* Each entry is the start of codes of S3 or of the token service. The first one
+ * that fits counts. */
+static const struct {
+	long status;
+	const char *codes[CODES_PER_STATUS];
+} usual_statuses[] = {{301, {"PermanentRedirect"}},
+    {307, {"TemporaryRedirect", "Redirect"}}, {401, {"Unauthorized"}},
+    {403, {"AccessDenied", "AccountProblem", "AllAccessDisabled",
+	      "IDPRejectedClaim", "InvalidAccessKeyId", "InvalidObjectState",
+	      "InvalidSecurity", "NotSignedUp", "Quota", "RegionDisabled",
+	      "RequestTimeTooSkewed", "SignatureDoesNotMatch"}},
+    {404, {"NoSuch"}}, {405, {"MethodNotAllowed"}},
+    {409, {"ConditionalRequestConflict", "OperationAborted"}},
+    {412, {"PreconditionFailed"}}, {416, {"InvalidRange"}},
+    {429, {"TooManyRequests"}}, {501, {"NotImplemented"}},
+    {503, {"RequestLimitExceeded", "ServiceUnavailable", "SlowDown"}},
+    {400, {"Authorization", "BadDigest", "EntityToo", "ExpiredToken",
+	      "IDPCommunicationError", "IncompleteBody", "Invalid",
+	      "KeyTooLong", "KMS", "Malformed", "Missing", "RequestTimeout",
+	      "Throttling", "TokenRefreshRequired", "ValidationError",
+	      "XAmzContentSHA256Mismatch"}}};
+
+/* An unknown error counts as a fault of the server, so it is retried. */
+long
+filestore_s3_status(long status, const struct s3_document *d)
+{
+	const struct str code = str_c(filestore_s3_error_code(d));
+
+	if (status / 100 != 2 ||
+	    (!code.len && !str_has_prefix(str_c(d->root), STR("Error"))))
+		return status;
+	for (size_t i = 0; i < sizeof usual_statuses / sizeof *usual_statuses;
+	     i++) {
+		const char *const *codes = usual_statuses[i].codes;
+
+		for (size_t k = 0; k < CODES_PER_STATUS && codes[k]; k++)
+			if (str_has_prefix(code, str_c(codes[k])))
+				return usual_statuses[i].status;
+	}
+	return 500;
 }
 
 /* ---- headers and addresses ---- */

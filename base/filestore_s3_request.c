@@ -29,6 +29,7 @@ struct transfer {
 	const struct s3_sts_failure *no_credentials;
 	struct s3_exchange exchange;
 	const char *md5; /* of the body, as an ETag */
+	bool truncated;  /* the reply may be an error that has lost its code */
 };
 
 /* ---- the request ---- */
@@ -149,8 +150,13 @@ static enum s3_outcome
 check_reply(struct transfer *t)
 {
 	struct s3_request *r = t->request;
+	const struct str body = buf_view(&r->reply);
 
-	r->status = t->exchange.status;
+	/* Only the status 206 proves that the body is an object's data. */
+	t->truncated = t->exchange.status != 206 &&
+		       !filestore_s3_xml(t->arena, body, &r->document) &&
+		       filestore_s3_begins_error(body);
+	r->status = filestore_s3_status(t->exchange.status, &r->document);
 	r->encrypted = *t->exchange.encryption ||
 		       (r->creates && *t->signer.access.encryption);
 	if (!take_etag(t))
@@ -160,13 +166,10 @@ check_reply(struct transfer *t)
 		r->size = r->reply.len = 0;
 		return S3_DONE;
 	}
-	if (r->root || r->status / 100 != 2)
-		(void)filestore_s3_xml(
-		    t->arena, buf_view(&r->reply), &r->document);
-	/* A request can fail after the server has sent the status 200. */
-	if (r->status / 100 != 2 || strcmp(r->document.root, "Error") == 0)
+	if (r->status / 100 != 2)
 		return S3_REFUSED;
-	if (r->root && strcmp(r->document.root, r->root) != 0)
+	if (t->truncated || (r->needs_etag && !*r->etag) ||
+	    (r->root && strcmp(r->document.root, r->root) != 0))
 		return S3_MALFORMED;
 	return !r->len || is_requested_range(t) ? S3_DONE : S3_MALFORMED;
 }
@@ -190,7 +193,7 @@ means_denied(long status, const char *code)
 static void
 note_refusal(struct transfer *t)
 {
-	const char *code = filestore_s3_field(&t->request->document, "Code");
+	const char *code = filestore_s3_error_code(&t->request->document);
 	bool denied = means_denied(t->request->status, code);
 
 	if (means_expired(code) || (denied && !t->was_denied))
@@ -235,7 +238,7 @@ means_full(long status, const char *code)
 static bool
 asks_for_patience(const struct transfer *t, enum s3_outcome outcome)
 {
-	const char *code = filestore_s3_field(&t->request->document, "Code");
+	const char *code = filestore_s3_error_code(&t->request->document);
 	long status = t->request->status;
 
 	if (outcome == S3_NO_CREDENTIALS)
@@ -253,7 +256,7 @@ is_temporary(const struct transfer *t, enum s3_outcome outcome)
 	static const char *const codes[] = {"RequestTimeout", "BadDigest",
 	    "IncompleteBody", "XAmzContentSHA256Mismatch", "InternalError",
 	    "SlowDown", "OperationAborted", "ConditionalRequestConflict"};
-	const char *code = filestore_s3_field(&t->request->document, "Code");
+	const char *code = filestore_s3_error_code(&t->request->document);
 	long status = t->request->status;
 
 	if (outcome != S3_REFUSED)
@@ -263,7 +266,8 @@ is_temporary(const struct transfer *t, enum s3_outcome outcome)
 			return true;
 	/* The request may have raced with a renewal of the credentials. */
 	return !means_full(status, code) &&
-	       (status == 408 || asks_for_patience(t, outcome) ||
+	       (t->truncated || status == 408 ||
+		   asks_for_patience(t, outcome) ||
 		   (means_denied(status, code) &&
 		       filestore_s3_may_renew(&t->signer)) ||
 		   (status >= 500 && status != 501));
@@ -318,13 +322,13 @@ refused(const struct transfer *t, long status, const char *code)
 		hint =
 		    "Check that the server supports s3.server_side_encryption.";
 	return filestore_fail(sqlstate, hint, "the S3 server %s (HTTP %ld, %s)",
-	    what, status, filestore_s3_shown_code(code, secrets));
+	    what, t->exchange.status, filestore_s3_shown_code(code, secrets));
 }
 
 static int
 describe(const struct transfer *t, enum s3_outcome outcome)
 {
-	const char *code = filestore_s3_field(&t->request->document, "Code");
+	const char *code = filestore_s3_error_code(&t->request->document);
 	long status = t->request->status;
 
 	switch (outcome) {

@@ -3,11 +3,11 @@
  * not signed, because the token is its proof.
  *
  * As for S3, errors are made only from status numbers and error codes. */
-#include <ctype.h>
 #include <time.h>
 
 #include "base/clock.h"
 #include "base/filestore_s3.h"
+#include "base/text_file.h"
 
 #define REPLY_MAX         65536u
 #define LASTS_SECONDS_MAX 86400
@@ -21,12 +21,11 @@ filestore_s3_load_token(struct arena *a, const char *path, const char **token)
 
 	if (problem)
 		return problem;
-	while (text.len && isspace((uint8_t)text.p[text.len - 1]))
-		text.len--;
+	text = text_trimmed(text);
 	*token = arena_cstr(a, text);
 	if (!text.len)
 		return "the file is empty";
-	return strlen(*token) == text.len && filestore_s3_is_word(*token, "")
+	return filestore_s3_is_word(*token, "")
 		   ? NULL
 		   : "the token contains an invalid character";
 }
@@ -91,17 +90,17 @@ outage(struct arena *a, const char *hint, const char *text)
 
 /* An expired token counts as an outage, since another program renews it. */
 static const struct s3_sts_failure *
-refusal(struct arena *a, long status, const struct s3_document *reply,
+refusal(struct arena *a, long received, const struct s3_document *reply,
     const char *token)
 {
-	const char *code = filestore_s3_field(
-	    reply, strcmp(reply->root, "Error") == 0 ? "Code" : "Error/Code");
+	const char *code = filestore_s3_error_code(reply);
+	long status = filestore_s3_status(received, reply);
 	bool is_faulty = status >= 500 || status == 408 || status == 429 ||
 			 strstr(code, "Throttling") ||
 			 strcmp(code, "IDPCommunicationError") == 0;
 	struct s3_sts_failure *f = outage(a, NULL,
 	    arena_printf(a, "the token service %s (HTTP %ld, %s)",
-		is_faulty ? "failed" : "refused the web identity", status,
+		is_faulty ? "failed" : "refused the web identity", received,
 		filestore_s3_shown_code(
 		    code, (const char *const[]){token, NULL})));
 
@@ -184,8 +183,10 @@ filestore_s3_assume_role(struct arena *a, const struct s3_access *access,
 	filestore_s3_disconnect(&connections);
 	if (outcome != S3_DONE)
 		return no_reply(a, outcome, x.why);
-	(void)filestore_s3_xml(a, buf_view(&reply), &document);
-	if (x.status != 200)
+	if (!filestore_s3_xml(a, buf_view(&reply), &document) &&
+	    filestore_s3_begins_error(buf_view(&reply)))
+		return no_reply(a, S3_MALFORMED, NULL);
+	if (filestore_s3_status(x.status, &document) != 200)
 		return refusal(a, x.status, &document, token);
 	/* The service's own date makes the lifetime independent of this clock.
 	 */

@@ -128,8 +128,10 @@ begin_parts(struct upload *u)
 static int
 send_part(struct upload *u)
 {
-	struct s3_request r = {
-	    .method = "PUT", .name = u->name, .body = buf_view(&u->part)};
+	struct s3_request r = {.method = "PUT",
+	    .name = u->name,
+	    .body = buf_view(&u->part),
+	    .needs_etag = true};
 	int code = u->parts == PARTS_MAX ? EFBIG : u->id ? 0 : begin_parts(u);
 	struct arena *a;
 
@@ -139,8 +141,7 @@ send_part(struct upload *u)
 	r.query = arena_printf(
 	    a, "partNumber=%u&%s", u->parts + 1, upload_query(a, u->id));
 	code = filestore_s3_send(u->store, a, &r);
-	if (!code &&
-	    (!*r.etag || (r.etag_differs && !r.encrypted && !u->encrypted)))
+	if (!code && r.etag_differs && !r.encrypted && !u->encrypted)
 		code = not_stored();
 	if (!code) {
 		buf_printf(&u->completion, "<Part><PartNumber>%u</PartNumber>",

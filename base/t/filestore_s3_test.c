@@ -199,7 +199,38 @@ an_error_code_reveals_no_secret(void)
 		    "no error code");
 }
 
+static void
+an_error_under_status_200_gets_its_usual_status(void)
+{
+	static const struct {
+		long received, usual;
+		const char *xml;
+	} cases[] = {{200, 200, "<DeleteResult/>"}, {200, 500, "<Error/>"},
+	    {200, 500, "<Error><Code>Unheard</Code></Error>"},
+	    {200, 403, "<Error><Code>InvalidAccessKeyId</Code></Error>"},
+	    {200, 400, "<Error><Code>InvalidPart</Code></Error>"},
+	    {200, 501, " \n<Error><Code>NotImplemented</Code></Error>"},
+	    {409, 409, "<Error><Code>NoSuchKey</Code></Error>"},
+	    {200, 503,
+		"<DeleteResult><Error><Key>k</Key><Code>SlowDown</Code></Error>"
+		"</DeleteResult>"}};
+	struct arena *a = begin();
+	struct s3_document d;
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		MUST(filestore_s3_xml(a, str_c(cases[i].xml), &d));
+		CHECK(filestore_s3_status(cases[i].received, &d) ==
+		      cases[i].usual);
+	}
+	CHECK(filestore_s3_begins_error(STR(" <Er")));
+	CHECK(!filestore_s3_begins_error(STR("<html>")));
+	CHECK(!filestore_s3_begins_error(STR(" ")));
+	arena_free(a);
+}
+
 CU_MAIN("filestore_s3",
+    {"an_error_under_status_200_gets_its_usual_status",
+	an_error_under_status_200_gets_its_usual_status},
     {"only_aws_has_a_default_token_service",
 	only_aws_has_a_default_token_service},
     {"options_come_before_the_variables_of_aws",

@@ -154,6 +154,7 @@ def a_full_or_lying_server_fails_the_backup():
         (is_part, lambda r: None, "connection to the S3 server failed"),
         (lambda r: r.query.get("partNumber") == "1", flipped, "other data"),
         (is_completion, lambda r: error(200, "InternalError"), "InternalError"),
+        (is_part, lambda r: error(200, "AccessDenied"), "42501"),
         (is_completion, reply("CompleteMultipartUploadResult"), "other data"),
         (is_completion, changed(without_first_part), "other data"),
         (writes("catalog"), flipped, "other data"),
@@ -177,6 +178,33 @@ def a_full_or_lying_server_fails_the_backup():
         verify(s3, s3.url("b"), "neither a finished backup")
         s3.serve(late[0])
         verify(s3, s3.url("b"))
+
+
+@claim
+def each_request_is_retried_after_a_late_or_truncated_error():
+    def first_of_its_kind(r):
+        kind = r.command, frozenset(r.query)
+        return kind not in seen and not seen.add(kind)
+
+    cut, seen = '<?xml version="1.0"?>\n <Error><Code>Inter', set()
+    with MockS3(page=1000) as s3, loaded(s3, 1500) as cluster:
+        for i, reply in enumerate([
+                error(200, "ServiceUnavailable"), error(200, "Unheard"),
+                (200, {}, cut), (404, {}, cut),
+                (200, {"Content-Length": 999, "Connection": "close"}, " ")]):
+            seen.clear()
+            when(s3, first_of_its_kind, lambda r: reply)
+            equal(back_up(cluster, s3.url(i)), "ok", reply)
+            # A listing; a file's PUT, GET and DELETE; three steps of an upload.
+            equal(len(seen), 7, seen)
+            check(not s3.uploads and not any("writer" in k for k in s3.objects))
+        when(s3, lambda r: is_part(r) and first_of_its_kind(r), lambda r: (200, {}, " "))
+        seen.clear()
+        equal(back_up(cluster, s3.url("no-etag")), "ok")
+        for code in "NoSuchUpload", "PreconditionFailed":
+            when(s3, is_completion, lambda r: s3.serve(r) and error(200, code))
+            equal(back_up(cluster, s3.url(code)), "ok")
+        verify(s3, s3.url(0))
 
 
 @claim
@@ -538,6 +566,8 @@ def a_faulty_token_service_gives_clear_errors():
         for fault, *expected in [
                 (refusal(403, "AccessDenied"), "42501", "AccessDenied", "trust policy"),
                 (refusal(400, sts.token[:40]), "42501", "no error code"),
+                (refusal(200, "InvalidIdentityToken"), "42501", "trust policy"),
+                (lambda r: (400, {}, "<ErrorResponse><Err"), "58030", "invalid reply"),
                 (refusal(400, "Throttling"), "58030", "Throttling"),
                 (lambda r: (502, {}, "<html>"), "58030", "HTTP 502"),
                 (lambda r: (307, {"Location": sts.endpoint()}, ""), "HTTP 307"),

@@ -30,6 +30,8 @@ parse_texts(struct arena *a, struct str input)
 	    filestore_s3_names(&page, "p/", &names))
 		for (uint32_t i = 0; i < names.n; i++)
 			ASSERT(*names.list[i] && !strchr(names.list[i], '/'));
+	ASSERT(filestore_s3_status(200, &page) >= 200);
+	(void)filestore_s3_begins_error(input);
 	if (filestore_s3_parse_grant(&page, 1700000000, &grant)) {
 		check_credentials(&grant.credentials);
 		ASSERT(grant.lasts_us && grant.lasts_us <= 86400000000u);

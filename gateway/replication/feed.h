@@ -23,7 +23,7 @@ struct gw_feed {
 };
 
 /* Opens a feed from the slot's confirmed position, in the slot's arena. The
- * caller has set charset, emit and arg in `output`. */
+ * caller has set charset, emit, warn and arg in `output`. */
 struct err *gw_feed_open(struct gw_slot_use *u, struct arena *a,
     const struct gw_output *output, const struct wire_param_pair *options,
     uint32_t n_options, struct gw_feed **out);

@@ -67,6 +67,8 @@ struct gw_output {
 	const struct ex_charset *charset;
 	struct err *(*emit)(
 	    void *arg, struct arena *a, uint64_t lsn, struct str message);
+	/* Sends a WARNING to the client, after the messages before it. */
+	struct err *(*warn)(void *arg, struct arena *a, const struct err *e);
 	void *arg;
 	/* Set by the plugin. Without publications it wants every table. */
 	void *state;

@@ -6,6 +6,7 @@
 #include "expr/json/to_json.h"
 #include "gateway/replication/wal2json.h"
 #include "gateway/system/caller.h"
+#include "sql/bind/system.h"
 #include "wire/replication.h"
 
 #define DOCUMENT_MAX (256u << 20)
@@ -294,6 +295,30 @@ find_table(struct gw_output *o, struct arena *a, struct gw_shown_table *shown,
 	return NULL;
 }
 
+/* The format cannot name a row of a table without a replica identity. Consumers
+ * match these texts of the original plugin. */
+static struct err *
+warn_omitted(struct gw_output *o, struct arena *a, const struct gw_row_event *e)
+{
+	const struct state *s = o->state;
+	const struct cl_table *t = e->shown->table;
+	struct str schema = sql_schema_name(e->shown->env->catalog, t->schema);
+	struct err *warning;
+
+	if (s->options.version == 1)
+		warning = ERR(a, ERRCODE_WARNING,
+		    "table \"%.*s\" without primary key or replica identity is "
+		    "nothing",
+		    STR_FMT(t->name));
+	else
+		warning = ERR(a, ERRCODE_WARNING,
+		    "no tuple identifier for %s in table \"%.*s\".\"%.*s\"",
+		    e->kind == GW_EVENT_UPDATE ? "UPDATE" : "DELETE",
+		    STR_FMT(schema), STR_FMT(t->name));
+	warning->severity = ERR_WARNING;
+	return o->warn(o->arg, a, warning);
+}
+
 /* `e` is NULL for a TRUNCATE. */
 static struct err *
 add_change(struct gw_output *o, struct arena *a, struct gw_shown_table *shown,
@@ -305,6 +330,8 @@ add_change(struct gw_output *o, struct arena *a, struct gw_shown_table *shown,
 	TRY(find_table(o, a, shown, kind, &t));
 	if (!t)
 		return NULL;
+	if (e && e->kind != GW_EVENT_INSERT && !shown->has_identity)
+		return warn_omitted(o, a, e);
 	TRY(begin(o, a));
 	open_change(&w, o, kind, true);
 	if (w.options->version > 1)
@@ -316,7 +343,6 @@ add_change(struct gw_output *o, struct arena *a, struct gw_shown_table *shown,
 	return add_part(o, &w, gw_output_lsn(o));
 }
 
-/* The format cannot name a row of a table without a replica identity. */
 static struct err *
 change(struct gw_output *o, struct arena *a, const struct gw_row_event *e)
 {
@@ -324,9 +350,7 @@ change(struct gw_output *o, struct arena *a, const struct gw_row_event *e)
 	    [GW_EVENT_UPDATE] = "update",
 	    [GW_EVENT_DELETE] = "delete"};
 
-	return e->kind == GW_EVENT_INSERT || e->shown->has_identity
-		   ? add_change(o, a, e->shown, kinds[e->kind], e)
-		   : NULL;
+	return add_change(o, a, e->shown, kinds[e->kind], e);
 }
 
 /* Version 1 has no form for it. */

@@ -82,6 +82,20 @@ emit(void *arg, struct arena *a, uint64_t lsn, struct str message)
 	return s->out.len >= CHUNK_BYTES ? push(s, a) : NULL;
 }
 
+/* The session decides whether its client wants the warning. Its buffer is
+ * otherwise empty during the stream. */
+static struct err *
+warn(void *arg, struct arena *a, const struct err *e)
+{
+	struct sender *s = arg;
+	struct buf *notice = gw_session_output(s->session);
+
+	(void)gw_session_try_notice(s->session, e);
+	buf_str(&s->out, buf_view(notice));
+	notice->len = 0;
+	return s->out.len >= CHUNK_BYTES ? push(s, a) : NULL;
+}
+
 /* The consumer may confirm this position, so it follows all data up to it. */
 static void
 send_keepalive(struct sender *s, bool wants_reply)
@@ -313,8 +327,10 @@ gw_send_changes(
     struct gw_session *session, struct arena *a, const struct wire_command *c)
 {
 	struct sender *s = NEW(a, struct sender);
-	struct gw_output output = {
-	    .charset = gw_session_charset(session), .emit = emit, .arg = s};
+	struct gw_output output = {.charset = gw_session_charset(session),
+	    .emit = emit,
+	    .warn = warn,
+	    .arg = s};
 	struct err *e;
 
 	*s = (struct sender){.session = session,

@@ -1,7 +1,8 @@
 /* Changes are recorded in the executor's order, with one exception. The rows of
  * a call may pass keys and unique values to each other, but a subscriber checks
  * them after every row. So a row that takes a value follows the one that gives
- * it up, and one update of each cycle is split into a delete and an insert. */
+ * it up. A cycle has no such order, and is refused. For a program of an earlier
+ * release, one of its updates is split into a delete and an insert. */
 #include "gateway/txn/capture_rows.h"
 
 #include "base/map.h"
@@ -12,6 +13,7 @@
 #include "gateway/txn/capture.h"
 #include "gateway/txn/capture_large.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/compatibility.h"
 #include "sql/constraint/published.h"
 #include "sql/constraint/unique.h"
 
@@ -40,6 +42,7 @@ struct gw_captured {
 	struct str empty_row;
 	struct cl_replica_identity identity;
 	struct gw_capturing out;
+	bool has_cycle;
 };
 
 bool
@@ -317,6 +320,35 @@ entry_of(const struct gw_captured *x, const struct edit *e)
 	return out;
 }
 
+/* A consumer takes the two halves for different rows, and loses what it has
+ * stored beside the first. */
+static struct err *
+admit_cycle(struct gw_captured *x)
+{
+	const struct gw_ops *ops = x->os->src.stmt->ops;
+	struct err *e;
+
+	if (x->has_cycle)
+		return NULL;
+	x->has_cycle = true;
+	if (!sql_written_for(x->arena, x->os->env, SQL_RELEASE_11))
+		return sql_hint_release_11(err_hint(
+		    ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"cannot swap unique values among rows of table "
+			"\"%.*s\", because the database has a replication slot",
+			STR_FMT(x->table->name)),
+		    "Give one of the rows an unused value first, or make the "
+		    "constraint DEFERRABLE."));
+	e = ERR(x->arena, ERRCODE_WARNING,
+	    "a swap of unique values in table \"%.*s\" is replicated as a "
+	    "delete and an insert",
+	    STR_FMT(x->table->name));
+	e->severity = ERR_WARNING;
+	if (ops->notice)
+		ops->notice(ops->notice_arg, e);
+	return NULL;
+}
+
 static void
 add_first_half(struct gw_captured *x, struct edit *e)
 {
@@ -376,6 +408,7 @@ add_with_needs(struct gw_captured *x, struct edit *e)
 		}
 		e->needs = e->needs->next;
 		if (giver->state == FOLLOWED) {
+			TRY(admit_cycle(x));
 			add_first_half(x, giver);
 		} else if (giver->state == UNSEEN && is_done(giver)) {
 			giver->state = FOLLOWED;

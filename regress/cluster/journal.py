@@ -92,12 +92,36 @@ def rows_that_pass_keys_on_arrive_in_an_order_that_applies():
     db = fresh("create table t (id int primary key, u int unique)",
                "insert into t values (1, 1), (2, 2)")
     create_slot(db)
-    db("update t set id = id + 1", "update t set u = 3 - u")
+    db("update t set id = id + 1", "set skaidb.compatibility_level = 11",
+       "update t set u = 3 - u")
+    equal([n.split(" in ")[0] for n in db.link.notices],
+          ["WARNING:  a swap of unique values"])
     equal(changes(db), [
         "BEGIN", "t: UPDATE: old-key: id:2 new-tuple: id:3 u:2",
         "t: UPDATE: old-key: id:1 new-tuple: id:2 u:1", "COMMIT",
         "BEGIN", "t: DELETE: id:2", "t: UPDATE: id:3 u:1", "t: INSERT: id:2 u:2",
         "COMMIT"])
+
+
+@claim
+def swaps_are_refused_unless_they_can_arrive_as_updates():
+    db = fresh("create table t (id int primary key, u int unique, "
+               "d int unique deferrable)",
+               "insert into t values (1, 1, 1), (2, 2, 2)",
+               "create table large (id int primary key)",
+               "insert into large select generate_series(1, 3000)")
+    create_slot(db)
+    for swap in ("update t set id = 3 - id", "update t set u = 3 - u",
+                 "update t set id = id + 1, u = u - 1",
+                 "merge into t using (values (1), (2)) v on id = column1 "
+                 "when matched then update set id = 3 - id",
+                 "update large set id = id % 3000 + 1"):
+        equal(db.state(swap), "0A000", swap)
+    db("begin", "savepoint s")
+    equal(db.state("update t set u = 3 - u"), "0A000")
+    db("rollback to s", "update t set d = 3 - d", "commit")
+    equal(sorted(changes(db)), ["BEGIN", "COMMIT", "t: UPDATE: id:1 u:1 d:2",
+                                "t: UPDATE: id:2 u:2 d:1"])
 
 
 @claim

@@ -6,7 +6,8 @@ import json
 import random
 import re
 
-from lib import Cluster, check, equal, main
+import psycopg2.extras
+from lib import Cluster, check, equal, main, wait_for
 from claims import CannotRun, claim
 from replication_lib import Postgres, has_wal2json, of_cluster
 from stream_formats import shortened
@@ -94,7 +95,10 @@ def documents(options):
 
 def comparable(db, options):
     """Without positions, ids, times, and what the original gets wrong."""
-    for text, in db(query(options)):
+    db.link.notices.clear()
+    rows = db(query(options))
+    yield from db.link.notices
+    for text, in rows:
         text = re.sub(r'("(xid|lsn|nextlsn|timestamp)": ?)("[^"]*"|\d+)', r"\1?", text)
         text = re.sub(r'(typeoid":)\d{5,}', r"\1?", text)
         text = re.sub(r'typeoids":.*?]', lambda m: re.sub(r"\d{5,}", "?", m[0]), text)
@@ -139,6 +143,37 @@ def both_versions_describe_a_key_change():
          "columns": [{"name": n, "value": v} for n, v in zip("abc", "453")],
          "identity": [{"name": "b", "value": "2"}]},
     )
+
+
+@claim
+def an_omitted_change_gives_the_warning_of_the_original():
+    def warnings(options):
+        here().link.notices.clear()
+        documents(options)
+        return [text.removeprefix("WARNING:  ").strip() for text in here().link.notices]
+
+    second = ['no tuple identifier for %s in table "public"."bare"' % action
+              for action in ("UPDATE", "DELETE")]
+    equal(warnings({}),
+          2 * ['table "bare" without primary key or replica identity is nothing'])
+    equal(warnings({"format-version": 2}), second)
+    equal(warnings({"format-version": 2, "actions": "delete"}), second[1:])
+    equal(warnings({"filter-tables": "public.bare"}), [])
+
+    def has_all():
+        message = stream.read_message()
+        return message and '"later"' in message.payload
+
+    link = psycopg2.connect(
+        here().conninfo(),
+        connection_factory=psycopg2.extras.LogicalReplicationConnection)
+    with contextlib.closing(link):
+        stream = link.cursor()
+        stream.start_replication("json", decode=True, options={"format-version": "2"})
+        wait_for(has_all, 60, "the last change", 0.005)
+        link.poll()  # psycopg2 lists the notices only now
+        equal(link.notices, ["WARNING:  %s\n" % text for text in second])
+    wait_for(lambda: not here().state(query({})), 60, "the slot is free")
 
 
 @claim

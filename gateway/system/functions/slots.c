@@ -7,6 +7,7 @@
 #include "gateway/replication/progress.h"
 #include "gateway/replication/sender.h"
 #include "gateway/session/nested.h"
+#include "gateway/session/session_io.h"
 #include "gateway/session/speculate.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/objects.h"
@@ -120,6 +121,7 @@ BODY(advance_slot)
 
 struct reading {
 	struct arena *arena;
+	struct gw_session *session;
 	struct gw_feed *feed;
 	struct gw_row_list *rows;
 	bool binary, consumes;
@@ -155,6 +157,15 @@ keep_message(void *arg, struct arena *a, uint64_t lsn, struct str message)
 }
 
 static struct err *
+warn(void *arg, struct arena *a, const struct err *e)
+{
+	const struct reading *r = arg;
+
+	(void)gw_session_try_notice(r->session, e);
+	return gw_session_push(r->session, a);
+}
+
+static struct err *
 read_feed(struct reading *r)
 {
 	struct gw_feed *f = r->feed;
@@ -180,6 +191,7 @@ read_slot(struct reading *r, struct gw_slot_use *u)
 	const struct gw_output output = {
 	    .charset = ex_charset_find(STR("UTF8")),
 	    .emit = keep_message,
+	    .warn = warn,
 	    .arg = r};
 	cl_stamp before = u->confirmed;
 	struct err *e;
@@ -236,6 +248,7 @@ SET_OPEN(changes)
 		    "slot name must not be null");
 	TRY(read_options(&r, args + 3, n - 3));
 	TRY(begin_effect(ctx, &s));
+	r.session = s;
 	TRY(gw_slot_acquire(s, ctx->arena, args[0].u.s, &u));
 	e = read_slot(&r, u);
 	gw_slot_release(u);

@@ -125,6 +125,21 @@ def swaps_are_refused_unless_they_can_arrive_as_updates():
 
 
 @claim
+def an_older_program_can_swap_in_routines_and_cascades():
+    db = fresh("create table t (id int primary key)", "insert into t values (1), (2)",
+               "create table child (id int primary key references t on update cascade)",
+               "insert into child values (1), (2)",
+               "create procedure p() begin atomic update t set id = 3 - id; end",
+               "create function f() returns void language plpgsql as "
+               "'begin update t set id = 3 - id; end'")
+    create_slot(db)
+    swaps = "call p()", "select f()"
+    equal([db.state(sql) for sql in swaps], ["0A000"] * 2)
+    db("set skaidb.compatibility_level = 11", *swaps)
+    equal(len(db.link.notices), 4, db.link.notices)
+
+
+@claim
 def every_write_path_records():
     db = fresh("create table t (id int primary key, n int)")
     create_slot(db)

@@ -75,7 +75,8 @@ def is_closed(container):
 def server(env, scripts=None, **more):
     volumes = {engine.image.volume: engine.volume(), SCRIPTS: engine.volume(scripts),
                "/run/secrets": engine.volume({"password": PASSWORD + "\n",
-                                              "user": "App User", "db": "shop"}),
+                                              "user": "App User",
+                                              "db": "\ufeffshop\r\n"}),
                "/var/run/postgresql": engine.volume(), "/tmp": None, "/var/tmp": None}
     return Container(engine, "db", env, volumes, **more)
 

@@ -198,7 +198,8 @@ def each_request_is_retried_after_a_late_or_truncated_error():
             # A listing; a file's PUT, GET and DELETE; three steps of an upload.
             equal(len(seen), 7, seen)
             check(not s3.uploads and not any("writer" in k for k in s3.objects))
-        when(s3, lambda r: is_part(r) and first_of_its_kind(r), lambda r: (200, {}, " "))
+        when(s3, lambda r: is_part(r) and first_of_its_kind(r),
+             lambda r: (200, {}, " "))
         seen.clear()
         equal(back_up(cluster, s3.url("no-etag")), "ok")
         for code in "NoSuchUpload", "PreconditionFailed":

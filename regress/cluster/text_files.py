@@ -74,7 +74,7 @@ def each_line_end_and_a_byte_order_mark_are_read():
             server = Process(folder + "/server.pid", command(folder, db.ports[0], s3))
             server.start()
             try:
-                wait_for(lambda: not server.alive() or server.listens(), 60, "it starts")
+                wait_for(lambda: not server.alive() or server.listens(), 60, "a start")
                 check(server.alive(), Path(server.log).read_text())
                 check_server(db, s3)
             finally:

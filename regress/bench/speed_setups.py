@@ -41,7 +41,7 @@ def benchmark(name: str) -> ModuleType:
     loader = importlib.machinery.SourceFileLoader(
         name, str(Path(__file__).with_name(name)))
     module = importlib.util.module_from_spec(
-        importlib.machinery.ModuleSpec(name, loader))
+        importlib.util.spec_from_loader(name, loader))
     loader.exec_module(module)
     return module
 

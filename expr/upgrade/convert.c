@@ -227,10 +227,13 @@ keep_database_level(struct conversion *x, struct cl_object *o)
 }
 
 static bool
-keep_role_level(struct conversion *x, struct cl_object *o)
+pin_current(struct conversion *x, struct cl_object *o)
 {
+	struct str *list =
+	    o->kind == CL_ROLE ? &o->u.role.settings : &o->u.routine.settings;
+
 	return x->to >= CL_FEATURE_KEPT_COMPATIBILITY &&
-	       ex_pin_current(x->arena, &o->u.role.settings, x->from);
+	       ex_pin_current(x->arena, list, x->from);
 }
 
 /* A step runs when the cluster passes its level. It returns whether it has
@@ -264,7 +267,8 @@ static const struct step {
     {CL_FEATURE_BOUND_DEFINITIONS, CL_POLICY, mark_unbound},
     {CL_FEATURE_BOUND_DEFINITIONS, CL_PUBLICATION_TABLE, mark_unbound},
     {EVERY_LEVEL, CL_DATABASE, keep_database_level},
-    {EVERY_LEVEL, CL_ROLE, keep_role_level},
+    {EVERY_LEVEL, CL_ROLE, pin_current},
+    {EVERY_LEVEL, CL_ROUTINE, pin_current},
 };
 
 /* ---- running them ---- */

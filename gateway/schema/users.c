@@ -406,7 +406,7 @@ search_graph(struct round *r, struct arena *a)
 	else if (now >= r->cycle_us + CYCLE_US)
 		return err_hint(gw_deadlock_error(r->w->what->arena),
 		    "A user of the changed table waits for this transaction. "
-		    "Begin the transaction with LOCK TABLE.");
+		    "Begin the transaction with LOCK TABLE, without NOWAIT.");
 	return NULL;
 }
 

@@ -90,6 +90,7 @@ def a_database_keeps_the_names_that_its_objects_had_before_the_built_ins():
                     cursor.execute("use " + database)
                     cursor.execute(call)
                     equal(cursor.fetchall(), wanted, database)
+            cluster.query("alter database postgres reset all")
             equal(cluster.query("show skaidb.overridable_names"),
                   [("box, radius, text",)])
 

@@ -32,6 +32,8 @@ def databases_and_their_copies_keep_their_level_until_it_is_changed():
     with Cluster(2, 1, level=11) as cluster:
         for sql in ("create database shop", "create database older",
                     f"alter database older set {SETTING} = 9",
+                    f"create function own() returns text set {SETTING} = 'current' "
+                    f"return current_setting('{SETTING}')",
                     "create role eager login", "create role local login",
                     f"alter role eager set {SETTING} = 'current'",
                     f"alter role local in database older set {SETTING} = 'current'"):
@@ -50,6 +52,7 @@ def databases_and_their_copies_keep_their_level_until_it_is_changed():
             equal(level_of(cluster, database), "11", database)
         equal(level_of(cluster, "older"), "9")
         equal(level_of(cluster, "shop", "eager"), "11")
+        equal(cluster.query("select own()"), [("11",)])
         equal(level_of(cluster, "older", "local"), "11")
 
         cluster.query(f"alter database shop set {SETTING} = 'current'")

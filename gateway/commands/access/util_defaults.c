@@ -106,6 +106,14 @@ set_version(struct gw_portal *p, struct gw_defaults_key key, const char *value)
 	    &p->stmt, p->arena, key, GW_VERSION_SETTING, value);
 }
 
+/* A raise has stored this list, and without it names would change their
+ * meaning. */
+static bool
+decides_names(struct str name)
+{
+	return str_ieq(name, STR(EX_OVERRIDABLE_NAMES));
+}
+
 struct err *
 gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 {
@@ -117,7 +125,7 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 	switch (x->set.kind) {
 	case SQL_SET_RESET_ALL:
 		return gw_ddl_reset_defaults(&p->stmt, p->arena, key,
-		    gw_session_info(s).superuser ? NULL
+		    gw_session_info(s).superuser ? decides_names
 						 : gw_setting_needs_superuser);
 	case SQL_SET_VALUE:
 		TRY(gw_setting_text(p->arena, name, &x->set.args, &value));

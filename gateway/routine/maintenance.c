@@ -147,7 +147,7 @@ enum choice {
 };
 
 static enum choice
-choose(struct maintenance *m, struct arena *a)
+choose(struct maintenance *m, struct arena *a, bool shared_with_caller)
 {
 	struct gw_session *s = m->session;
 	const struct gw_settings *settings = gw_session_settings(s);
@@ -176,7 +176,8 @@ choose(struct maintenance *m, struct arena *a)
 	if (m->shared.definer && !gw_routine_path_is_trusted(
 				     s, !m->callers[1] && !outer, trusts_ev, m))
 		return OWNER_PATH;
-	return role == m->shared.owner || gw_setting_is_personal(settings, PATH)
+	return role == m->shared.owner || shared_with_caller ||
+		       gw_setting_is_personal(settings, PATH)
 		   ? SESSION_SETTINGS
 		   : EXTENDED_PATH;
 }
@@ -194,9 +195,9 @@ follow_settings(struct gw_session *s, struct sql_env *env)
 	env->no_pushdown |= !d->pushdown;
 }
 
-struct err *
-gw_maintain(struct arena *a, struct sql_env *env, const struct cl_table *t,
-    gw_owner_action *action, void *arg)
+static struct err *
+maintain(struct arena *a, struct sql_env *env, const struct cl_table *t,
+    bool shared_with_caller, gw_owner_action *action, void *arg)
 {
 	struct gw_session *s = gw_session_of(env->ex->arg);
 	struct gw_maintenance *outer = gw_identity_maintenance(s);
@@ -205,7 +206,7 @@ gw_maintain(struct arena *a, struct sql_env *env, const struct cl_table *t,
 	    .shared = {.owner = t->owner,
 		.database = t->database,
 		.definer = gw_identity_definer(s)}};
-	const enum choice choice = choose(&m, a);
+	const enum choice choice = choose(&m, a, shared_with_caller);
 	const bool no_pushdown = env->no_pushdown;
 	const struct gw_saved_settings *saved;
 	struct arena *own;
@@ -234,6 +235,20 @@ gw_maintain(struct arena *a, struct sql_env *env, const struct cl_table *t,
 	arena_free(own);
 	/* The upgrader compares the results, and can try other paths. */
 	return m.refusal && !m.any_caller ? m.refusal : e;
+}
+
+struct err *
+gw_maintain(struct arena *a, struct sql_env *env, const struct cl_table *t,
+    gw_owner_action *action, void *arg)
+{
+	return maintain(a, env, t, false, action, arg);
+}
+
+struct err *
+gw_maintain_with_caller(struct arena *a, struct sql_env *env,
+    const struct cl_table *t, gw_owner_action *action, void *arg)
+{
+	return maintain(a, env, t, true, action, arg);
 }
 
 /* ---- the caller's objects on the owner's path ---- */

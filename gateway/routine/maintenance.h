@@ -13,6 +13,10 @@
  * until the action returns. It does not change the current role. */
 struct err *gw_maintain(struct arena *a, struct sql_env *env,
     const struct cl_table *t, gw_owner_action *action, void *arg);
+/* The same for an action that also runs the caller's own expressions, such as
+ * USING. The owner must have no say in those, so the caller keeps its path. */
+struct err *gw_maintain_with_caller(struct arena *a, struct sql_env *env,
+    const struct cl_table *t, gw_owner_action *action, void *arg);
 
 /* Must pass before a routine's body is bound or run in `env`. Inside
  * gw_maintain it returns 42501 if an unqualified name could find an object of

@@ -516,6 +516,14 @@ may_run_routines(const struct gw_rewrite *r)
 	return r->added && sql_index_is_computed(r->added->index);
 }
 
+/* Whether the statement brings no expression of its own, but an index's. */
+static bool
+is_maintenance(const struct gw_rewrite *r)
+{
+	return !r->computes && !r->rebinds &&
+	       (r->added || r->reindexes || r->loads || r->forced);
+}
+
 static struct str
 command_of(const struct gw_rewrite *r)
 {
@@ -544,9 +552,13 @@ gw_rewrite_run(struct gw_stmt *s, struct gw_rewrite *r, uint32_t *id)
 	s->consistency = CL_QUORUM;
 	x.pin.table = r->bound->id;
 	gw_change_pin(s, &x.pin);
-	e = may_run_routines(r)
-		? gw_maintain(r->arena, &x.env, r->bound, run_ev, &x)
-		: run_ev(&x);
+	if (!may_run_routines(r))
+		e = run_ev(&x);
+	else if (!is_maintenance(r))
+		e = gw_maintain_with_caller(
+		    r->arena, &x.env, r->bound, run_ev, &x);
+	else
+		e = gw_maintain(r->arena, &x.env, r->bound, run_ev, &x);
 	gw_change_unpin(s, &x.pin);
 	gw_task_end(x.task, e);
 	/* Only the undoing of the transaction, by another gateway that has

@@ -157,6 +157,22 @@ reindex table shop.sale;
 alter database :DBNAME set search_path = "$user", shop;
 reindex table shop.sale;
 
+-- The owner has no say in the caller's own expressions.
+reset role;
+create function public.cleaned(text) returns text language plpgsql as 'begin return initcap($1); end';
+create schema trap authorization path_owner;
+set role path_owner;
+create function trap.same(int) returns int immutable language plpgsql as 'begin return $1; end';
+create function trap.initcap(text) returns text return 'planted';
+create table trap.t as select 'word' as a, 1 as k;
+create index on trap.t (trap.same(k));
+reset role;
+alter role path_owner set search_path = trap, pg_catalog;
+reset search_path;
+alter table trap.t alter a type varchar using public.cleaned(a), add b text default public.cleaned('x' || random() * 0);
+table trap.t;
+alter role path_owner reset search_path;
+
 -- The owner's names are not looked up in another database.
 reset role;
 alter table shop.sale set schema public;

@@ -21,15 +21,16 @@ mark_ev(struct expr *e, void *arg, struct expr **out)
 	return NULL;
 }
 
-/* The planner splits a conjunction, and a coercion cannot carry the mark. */
+/* A coercion cannot carry the mark. A part of a conjunction gets none, because
+ * it may fail on a valid row that another part excludes. */
 static struct expr *
 mark_part(struct arena *a, struct expr *e, const struct expr *part)
 {
 	struct marking m = {a, part};
 
-	if (!part || !sql_is_fallible(part))
+	if (!part || !sql_is_fallible(part) || part->node == EX_AND)
 		return e;
-	if (part->node != EX_AND && part->node != EX_TYPMOD)
+	if (part->node != EX_TYPMOD)
 		return sql_rewritten(
 		    a, e, &(struct sql_rewrite){.before = mark_ev, .arg = &m});
 	for (uint32_t i = 0; i < part->n_args; i++)
@@ -61,7 +62,9 @@ sql_mark_gist_failures(
 	for (size_t at = 0; (index = cl_index_each(c, r->table->id, &at));) {
 		if (!ex_gist_may_tolerate(index))
 			continue;
-		for (uint32_t i = 0; i < index->n_columns; i++)
+		/* Outside the predicate, a valid row may fail the columns. */
+		for (uint32_t i = 0; !index->where.len && i < index->n_columns;
+		     i++)
 			e = mark_tree(x, r, index, index->columns[i].expr, e);
 		e = mark_tree(x, r, index, index->where, e);
 	}

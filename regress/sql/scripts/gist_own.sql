@@ -61,3 +61,9 @@ SET enable_seqscan = off;
 DELETE FROM t WHERE id = -3;
 UPDATE t SET a = b, b = a WHERE a > b;
 SELECT array_agg(id ORDER BY id) FROM t WHERE int4range(a, b) @> 5;
+-- A valid row outside the predicate fails the expression, and no statement takes that for NULL.
+CREATE TABLE span (s int, e int);
+CREATE INDEX ON span USING gist (int4range(s, e)) WHERE s <= e;
+INSERT INTO span VALUES (1, 5), (9, 3);
+DELETE FROM span WHERE NOT EXISTS (SELECT FROM generate_series(1, 10) i WHERE int4range(s, e) @> i);
+SELECT count(*) FROM span;

@@ -87,6 +87,20 @@ needs_table(
 
 /* ---- before and after the creation ---- */
 
+/* CREATE TABLE must see a default that competes with another, to refuse both.
+ */
+static bool
+has_one_default(const struct sql_column_def *column, struct sql_constraints all)
+{
+	uint32_t n = column->type && gw_serial_type(column->type);
+
+	for (uint32_t i = 0; i < all.n; i++)
+		n += all.items[i].kind == SQL_CON_DEFAULT ||
+		     all.items[i].kind == SQL_CON_IDENTITY ||
+		     all.items[i].kind == SQL_CON_GENERATED;
+	return n == 1;
+}
+
 /* `column` is NULL for the table's own constraints. */
 static struct err *
 split(struct splitting *x, struct sql_constraints *list,
@@ -101,6 +115,7 @@ split(struct splitting *x, struct sql_constraints *list,
 	for (struct sql_constraint *c = all.items; c < all.items + all.n; c++) {
 		bool needs = needs_table(
 		    x, c->expr, column && is_object_type(column->type));
+		struct sql_constraint *check;
 
 		if (needs && c->kind == SQL_CON_GENERATED &&
 		    !sql_written_for(a, &x->p->env, SQL_RELEASE_11))
@@ -109,11 +124,16 @@ split(struct splitting *x, struct sql_constraints *list,
 				"a generation expression that names the new "
 				"table is not supported"),
 			    c->position));
+		if (c->kind == SQL_CON_DEFAULT)
+			needs &= !column || has_one_default(column, all);
 		if (!needs ||
 		    (c->kind != SQL_CON_DEFAULT && c->kind != SQL_CON_CHECK)) {
 			list->items[list->n++] = *c;
 			continue;
 		}
+		/* A check of a new table is valid, whatever it says. */
+		check = arena_dup(a, c, sizeof *c);
+		check->not_valid = false;
 		later->cmds = arena_more(a, later->cmds, later->n_cmds, &x->cap,
 		    sizeof *later->cmds);
 		later->cmds[later->n_cmds++] =
@@ -123,7 +143,7 @@ split(struct splitting *x, struct sql_constraints *list,
 			      .expr = c->expr}
 			: (struct sql_alter_cmd){
 			      .kind = SQL_ALTER_ADD_CONSTRAINT,
-			      .constraint = c};
+			      .constraint = check};
 	}
 	return NULL;
 }

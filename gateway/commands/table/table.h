@@ -35,4 +35,7 @@ struct err *gw_foreign_read(struct gw_portal *p, const struct sql_constraint *c,
 bool gw_names_new_relation(struct gw_portal *p, const struct sql_name *n,
     const struct gw_made_name *made);
 
+/* The integer type that serial and its like stand for, or NULL. */
+const struct ex_type *gw_serial_type(const struct sql_typename *t);
+
 #endif

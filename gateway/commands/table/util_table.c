@@ -282,9 +282,8 @@ note_generated(struct making *m, uint32_t i, const struct sql_constraint *c)
 	return NULL;
 }
 
-/* serial and its like: the integer type behind, or NULL. */
-static const struct ex_type *
-serial_type(const struct sql_typename *t)
+const struct ex_type *
+gw_serial_type(const struct sql_typename *t)
 {
 	static const struct {
 		const char *name;
@@ -312,7 +311,7 @@ column_type(struct making *m, uint32_t i, const struct sql_typename *t)
 {
 	const struct gw_seq_options none = {.type = 0};
 	struct cl_column *col = &m->columns[i];
-	const struct ex_type *serial = serial_type(t);
+	const struct ex_type *serial = gw_serial_type(t);
 
 	if (!serial)
 		return gw_declare_column(m->p, t, col);

@@ -144,3 +144,9 @@ create collation archive.plain from plain;
 create text search configuration words (copy = simple);
 create text search configuration archive.words (copy = words);
 select to_tsvector('archive.words', 'The Rats');
+-- An expression that names the new table follows the other rules of CREATE TABLE.
+\set VERBOSITY terse
+create table checked (a int, check (a > 0 and 'checked'::regclass::oid > 0) not valid);
+select convalidated from pg_constraint where conrelid = 'checked'::regclass;
+\set VERBOSITY sqlstate
+create table numbered (id serial default nextval('numbered_id_seq'));

@@ -1,9 +1,12 @@
 /* One simulated run, or a list of what there is:
  *
- *   sim --scenario S --seed N [--seconds V] [--nodes N] [--gateways G]
+ *   sim --scenario S --seed N[.T] [--seconds V] [--nodes N] [--gateways G]
  *       [--rf N] [--lease MS] [--no-faults] [--trace]
  *       [--shape | --first-failure]
  *   sim --list
+ *
+ * The seed N.T is a variation of N: it has the same cluster and kinds of
+ * faults, but another timing. N.0 is N.
  *
  * --shape only prints the cluster that the seed chooses. --first-failure ends
  * the process when a check fails. Each code probe that the run reaches is
@@ -21,6 +24,7 @@
 #include "regress/sim/drive.h"
 
 static bool only_shape;
+static uint64_t variation;
 static struct map *probes_reached;
 
 static void
@@ -44,11 +48,20 @@ static int
 usage(void)
 {
 	fprintf(stderr,
-	    "usage: sim --scenario S --seed N [--seconds V] [--nodes N]\n"
+	    "usage: sim --scenario S --seed N[.T] [--seconds V] [--nodes N]\n"
 	    "           [--gateways G] [--rf N] [--lease MS] [--no-faults]\n"
 	    "           [--sharding hash|range] [--entry-tables 1]\n"
 	    "           [--trace] [--shape | --first-failure] | --list\n");
 	return 2;
+}
+
+static bool
+parse_seed(const char *text, uint64_t *seed)
+{
+	size_t n = strcspn(text, ".");
+
+	return str_u64(str_of(text, n), seed) &&
+	       (!text[n] || str_u64(str_c(text + n + 1), &variation));
 }
 
 /* False when they make no sense. */
@@ -88,12 +101,15 @@ parse(int argc, char **argv, struct run_opts *o)
 			o->sharding = value;
 			continue;
 		}
+		if (strcmp(name, "--seed") == 0) {
+			if (!parse_seed(value, &o->seed))
+				return false;
+			continue;
+		}
 		if (!str_u64(str_c(value), &n))
 			return false;
 		if (strcmp(name, "--entry-tables") == 0)
 			o->entry_tables = n;
-		else if (strcmp(name, "--seed") == 0)
-			o->seed = n;
 		else if (strcmp(name, "--seconds") == 0)
 			o->seconds = (uint32_t)n;
 		else if (strcmp(name, "--nodes") == 0)
@@ -126,6 +142,8 @@ main(int argc, char **argv)
 	/* Otherwise every call of mutate() searches the environment. */
 	mutate_set(mutants ? mutants : "");
 	r = run_new(&o);
+	if (variation)
+		sim_vary_timing(r->sim, variation);
 	/* First, for whoever reads the output of an abort. */
 	printf("scenario=%s seed=%" PRIu64 " seconds=%u nodes=%u gateways=%u "
 	       "rf=%u slots=%u lease_ms=%u tables=%s%s level=%s\n",

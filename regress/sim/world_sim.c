@@ -562,6 +562,13 @@ sim_rng(const struct sim *s, const char *part)
 	return rng_of(s->seed, XXH3_64bits(part, strlen(part)));
 }
 
+void
+sim_vary_timing(struct sim *s, uint64_t variation)
+{
+	s->order = rng_of(s->order.state, variation);
+	s->net_rng = rng_of(s->net_rng.state, variation);
+}
+
 struct spawn {
 	struct sim_host *host;
 	uint32_t boots;

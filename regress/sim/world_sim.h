@@ -32,6 +32,9 @@ uint64_t sim_events(const struct sim *s);
 struct arena *sim_arena(struct sim *s);
 /* A random stream of its own for a part of the simulation. */
 struct rng sim_rng(const struct sim *s, const char *part);
+/* Draws other delays for frames and turns. The streams of all other parts stay,
+ * as they do when the code under test changes. */
+void sim_vary_timing(struct sim *s, uint64_t variation);
 
 /* Runs fn(arg) at a virtual time; it survives every crash. */
 void sim_at(struct sim *s, uint64_t when_us, void (*fn)(void *arg), void *arg);

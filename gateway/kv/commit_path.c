@@ -1,6 +1,5 @@
 #include "gateway/kv/commit_path.h"
 
-#include "base/mutate.h"
 #include "cluster/key.h"
 #include "gateway/worker/worker.h"
 
@@ -123,9 +122,6 @@ may_watch(const struct gw_stmt *s, const struct gw_transact *c)
 {
 	size_t keys = 0;
 
-	/* These mutants break gateway-coordinated two-phase commit. */
-	if (mutate("children_read_first") || mutate("own_group_unlocked"))
-		return false;
 	/* A participant's invalid token would release the row locks at the
 	 * coordinator, and the next path needs them. */
 	if (c->n_parts > 1 && (s->locks || s->atomic_locks ||

@@ -1,5 +1,7 @@
 /* What a fake node says about itself, its groups and transactions. */
+#include "cluster/key.h"
 #include "cluster/report_limits.h"
+#include "cluster/shape.h"
 #include "gateway/t/fake_node.h"
 
 static void *
@@ -92,4 +94,20 @@ fake_facts(const struct fake_node *n, struct arena *a, uint16_t kind,
 		*answer = NULL;
 		return 0;
 	}
+}
+
+struct cl_proposed *
+fake_change(struct fake_node *n, struct arena *a, const struct cl_change_row *m)
+{
+	const struct cl_placement *p =
+	    cl_catalog_placement(n->store->catalog, m->placement);
+	struct cl_proposed *out = NEW(a, struct cl_proposed);
+
+	n->n_changes++;
+	out->outcome = CL_FALSE;
+	if (p && p->ranged &&
+	    cl_group_of(cl_key_slot_of(m->key), p->n_slots) != m->slot)
+		*out = (struct cl_proposed){
+		    .outcome = CL_REFUSED, .reason = CL_REFUSE_LEFT};
+	return out;
 }

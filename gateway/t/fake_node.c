@@ -978,9 +978,9 @@ on_request(struct fake_conn *c, const struct cl_frame *f, struct arena *a,
 	case CL_MSG_DRAW:
 		on_draw(c, f, m);
 		break;
-	case CL_MSG_CHANGE_ROW: /* declined */
-		conn_send(c, f->request, CL_MSG_PROPOSED,
-		    &(struct cl_proposed){.outcome = CL_FALSE});
+	case CL_MSG_CHANGE_ROW:
+		conn_send(
+		    c, f->request, CL_MSG_PROPOSED, fake_change(c->node, a, m));
 		break;
 	case CL_MSG_COMMIT:
 		on_commit(c, f, m);

@@ -71,7 +71,7 @@ struct fake_node {
 
 	/* What was asked for. */
 	int n_greeted, n_proposed, n_resent, n_read, n_scans, n_pages;
-	int n_opened, n_prepared, n_aborted;
+	int n_opened, n_prepared, n_aborted, n_changes;
 	size_t most_prepared; /* writes of one PREPARE */
 	int n_refused, n_held;
 	uint32_t last_send;
@@ -99,6 +99,9 @@ uint32_t fake_leader(const struct fake_store *s, uint32_t placement,
  * when it was asked something else. */
 uint16_t fake_facts(const struct fake_node *n, struct arena *a, uint16_t kind,
     const void *msg, const void **answer);
+/* fake_facts.c: declines a CHANGE_ROW, or refuses it if its row has left. */
+struct cl_proposed *fake_change(
+    struct fake_node *n, struct arena *a, const struct cl_change_row *m);
 /* fake_scan.c: adds what a slot has of a scan; all of them in its order. */
 struct fake_scan {
 	const struct fake_store *store;

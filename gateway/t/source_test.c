@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "expr/func.h"
 #include "expr/table.h"
+#include "gateway/kv/change_row.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
 
@@ -772,6 +773,29 @@ a_scan_returns_each_row_once_across_splits(void)
 		bench_run(1, small_pages, split_body);
 }
 
+/* The gateway routes the change before it hears of the split. */
+static void
+change_body(struct bench *b)
+{
+	struct sql_row_change c = {
+	    .table = bench_table(b), .program = STR("p")};
+	struct gw_route to = {.slot = 0};
+
+	split_group(b);
+	for (int64_t id = 0; !to.slot; id++) {
+		c.key = bench_key(b, c.table, id);
+		MUST(gw_route_row(b->store.catalog, c.table, c.key, &to));
+	}
+	CHECK(!gw_change_row(&b->stmt, b->arena, &c));
+	CHECK(b->store.nodes[0]->n_changes == 2);
+}
+
+static void
+a_change_follows_its_row_to_another_group(void)
+{
+	bench_run(1, NULL, change_body);
+}
+
 static void
 moved_write_body(struct bench *b)
 {
@@ -902,6 +926,8 @@ CU_MAIN("source",
 	a_dropped_index_makes_the_statement_stale},
     {"a_scan_survives_moved_slots_and_broken_links",
 	a_scan_survives_moved_slots_and_broken_links},
+    {"a_change_follows_its_row_to_another_group",
+	a_change_follows_its_row_to_another_group},
     {"a_scan_returns_each_row_once_across_splits",
 	a_scan_returns_each_row_once_across_splits},
     {"writes_follow_the_slot_map", writes_follow_the_slot_map},

@@ -449,6 +449,41 @@ stages_are_followed_up(void)
 	bench_run(1, in_stages, staged_faults_body);
 }
 
+static struct err *
+look_ev(void *arg, struct arena *a, bool *fine)
+{
+	const struct fake_node *n = arg;
+
+	(void)a;
+	CHECK(n->n_prepared == PARTS);
+	*fine = true;
+	return NULL;
+}
+
+/* The first lock is in the coordinator's own group. */
+static void
+parents_body(struct bench *b)
+{
+	const struct cl_table *t = bench_split_table(b);
+	struct gw_transact c = commit_of(b, t, 0);
+	struct gw_part *locks =
+	    arena_dup(b->arena, c.parts, PARTS * sizeof *locks);
+
+	for (uint32_t i = 0; i < PARTS; i++)
+		locks[i].n_writes = 0;
+	c.first = locks;
+	c.n_first = PARTS;
+	c.look = (struct gw_staged_look){look_ev, b->store.nodes[0]};
+	gw_transact_run(&b->stmt, b->arena, &c);
+	CHECK(c.outcome == GW_END_APPLIED && rows_of(b, t) == PARTS);
+}
+
+static void
+all_parents_are_locked_before_children_are_searched(void)
+{
+	bench_run(1, in_stages, parents_body);
+}
+
 static void
 change_catalog(struct bench *b, struct cl_ddl *d)
 {
@@ -533,4 +568,6 @@ CU_MAIN("commit", {"it_is_applied_or_false", it_is_applied_or_false},
     {"a_large_one_goes_in_pieces", a_large_one_goes_in_pieces},
     {"who_is_in_the_way_makes_it_begin_again",
 	who_is_in_the_way_makes_it_begin_again},
+    {"all_parents_are_locked_before_children_are_searched",
+	all_parents_are_locked_before_children_are_searched},
     {"stages_are_followed_up", stages_are_followed_up})

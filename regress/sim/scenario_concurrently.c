@@ -113,20 +113,17 @@ child_beside_reindex(struct script *s)
 /* Each commit lets the statement take its next step. The writer's gateway
  * learns of that step only after the next transaction has begun. */
 static void
-writer_follows_change(struct script *s)
+follow_steps(struct script *s, const char *ddl, const char *begin)
 {
 	struct script_session *writer = script_session(s);
 	struct script_session *owner = script_session(s);
 	struct delay *d = NEW(sim_arena(s->fleet->sim), struct delay);
-	const char *begin = "BEGIN; INSERT INTO child VALUES (0)";
 
 	owner->client.by_gateway = 1;
-	script_run(s, NULL, CREATE);
-	script_run(s, NULL, "CREATE TABLE child (v int REFERENCES one (v))");
 	script_run(s, writer, begin);
 	*d = (struct delay){s->fleet->gateways[1].host, 0};
 	sim_net_gate(s->fleet->sim, gate_ev, d);
-	script_send(s, owner, "REINDEX INDEX CONCURRENTLY u");
+	script_send(s, owner, ddl);
 	for (bool more = true; more && !s->abandoned;) {
 		client_sleep(s->client, LATE_US);
 		more = owner->busy;
@@ -143,7 +140,25 @@ writer_follows_change(struct script *s)
 		script_await(s, writer);
 	}
 	script_await(s, owner);
+}
+
+static void
+writer_follows_change(struct script *s)
+{
+	script_run(s, NULL, CREATE);
+	script_run(s, NULL, "CREATE TABLE child (v int REFERENCES one (v))");
+	follow_steps(s, "REINDEX INDEX CONCURRENTLY u",
+	    "BEGIN; INSERT INTO child VALUES (0)");
 	script_run(s, NULL, "DROP TABLE child; DROP INDEX u");
+}
+
+/* A writer that only locks a row does not register, and so does not confirm its
+ * catalog. The barrier must stay until its gateway has the change. */
+static void
+locker_follows_change(struct script *s)
+{
+	follow_steps(s, CREATE, "BEGIN; UPDATE one SET v = v + 1 WHERE k = 1");
+	script_run(s, NULL, "DROP INDEX u");
 }
 
 /* Below level 11, a plain barrier does not wait for the gateways. A writer
@@ -191,6 +206,7 @@ work(struct client *c)
 	play(c, "copy_begins_late", copy_begins_late);
 	play(c, "child_beside_reindex", child_beside_reindex);
 	play(c, "writer_follows_change", writer_follows_change);
+	play(c, "locker_follows_change", locker_follows_change);
 	play(c, "waiter_learns_late", waiter_learns_late);
 }
 

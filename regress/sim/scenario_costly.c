@@ -21,6 +21,7 @@ static struct state {
 	enum round round;
 	struct fleet_node *first; /* to compute in this round: the leader */
 	struct fleet_node *second;
+	unsigned by_first; /* its computations in this round */
 	/* Reads at ALL that begin before this time may wait for a node. */
 	uint64_t excused_until_us;
 } state;
@@ -39,6 +40,7 @@ compute(struct arena *a, struct str what)
 		state.first = here;
 	if (!state.second && here != state.first)
 		state.second = here;
+	state.by_first += here == state.first;
 	engine_mem_spend(state.round == SLOW_FOLLOWER && here == state.second
 			     ? SLOW_FACTOR * COST_US
 			     : COST_US);
@@ -93,6 +95,7 @@ write_costly(struct client *c)
 	state.round =
 	    (enum round)((c->run->opts.seed + state.rounds++) % ROUNDS);
 	state.first = state.second = NULL;
+	state.by_first = 0;
 	if (state.round == SLOW_FOLLOWER)
 		state.excused_until_us =
 		    sim_now(c->run->sim) + (SLOW_FACTOR + 4) * COST_US;
@@ -102,6 +105,8 @@ write_costly(struct client *c)
 	state.rows += state.round < OVER_LIMIT;
 	if (us > 3 * COST_US)
 		run_fail(c->run, "a costly write took %" PRIu64 " us", us);
+	if (state.round == OVER_LIMIT && state.by_first > 1)
+		run_fail(c->run, "the leader computed a refused row again");
 	if (state.round == CHANGES) {
 		timed(c, "",
 		    arena_printf(

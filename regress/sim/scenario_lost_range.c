@@ -262,6 +262,33 @@ doubt_delays_no_other_table(struct script *s)
 	expect_archived(s, "fast", 1, 2 * OUTAGE_US);
 }
 
+/* While the archiver stands still, a row is absent for a second. A full disk
+ * then discards the versions that show it. */
+static void
+history_goes_unarchived(struct script *s)
+{
+	struct fleet *f = s->fleet;
+	uint64_t absent_us;
+
+	ask(s, "INSERT INTO fast VALUES (2, 0)");
+	archive_at(s, 0);
+	sim_pause(f->gateways[0].host, sim_now(f->sim) + 2 * SECOND);
+	ask(s, "DELETE FROM fast WHERE k = 1");
+	client_sleep(s->client, SECOND / 2);
+	absent_us = sim_wall_us(f->sim);
+	client_sleep(s->client, SECOND / 2);
+	ask(s, "INSERT INTO fast VALUES (1, 0)");
+	f->nodes[SCRIPT_FAST].disk.low_until = sim_now(f->sim) + SECOND / 2;
+	client_sleep(s->client, SECOND / 3);
+	ask(s, "DELETE FROM fast WHERE k = 2");
+	client_sleep(s->client, SECOND);
+	expect_archived(s, "fast", 1, OUTAGE_US);
+	if (!s->abandoned && archived_rows(s, absent_us, "fast") > 1)
+		run_fail(s->client->run,
+		    "%s: the archive has a row at a time when it was deleted",
+		    s->name);
+}
+
 static void
 shape(struct fleet_conf *f)
 {
@@ -291,6 +318,7 @@ work(struct client *c)
 	    NAMED_SCRIPT(rest_of_range_is_saved),
 	    NAMED_SCRIPT(rest_of_hash_is_saved),
 	    NAMED_SCRIPT(standby_takes_over), NAMED_SCRIPT(omitted_keys_move),
+	    NAMED_SCRIPT(history_goes_unarchived),
 	    NAMED_SCRIPT(doubt_delays_no_other_table)};
 	const struct named_script *x =
 	    &scripts[c->run->opts.seed % (sizeof scripts / sizeof *scripts)];

@@ -152,6 +152,7 @@ extern const struct scenario scenario_local_snapshots;
 extern const struct scenario scenario_history_rules, scenario_history_deltas;
 extern const struct scenario scenario_lost_group, scenario_lost_shards;
 extern const struct scenario scenario_lost_handover, scenario_lost_range;
+extern const struct scenario scenario_lost_history;
 extern const struct scenario scenario_lost_table, scenario_slot_rules;
 extern const struct scenario scenario_slot_shards, scenario_slot_advance,
     scenario_slot_fence;

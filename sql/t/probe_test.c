@@ -128,7 +128,7 @@ beyond_its_bounds_the_index_is_scanned(void)
 
 struct race {
 	struct fixture *f;
-	const char *sql;
+	const char *sql, *tag;
 	int reads; /* that go before it */
 };
 
@@ -140,14 +140,14 @@ race_ev(struct memsource *m, void *arg)
 	if (r->reads--)
 		return;
 	m->before_read = NULL;
-	CHECK_STR(fixture_run(r->f, r->sql), "UPDATE 1\n");
+	CHECK_STR(fixture_run(r->f, r->sql), r->tag);
 }
 
 static void
 check_race(const char *query, const char *change, int reads, const char *want)
 {
 	struct fixture f;
-	struct race r = {&f, change, reads};
+	struct race r = {&f, change, "UPDATE 1\n", reads};
 
 	setup(&f, true);
 	f.mem.before_read = race_ev;
@@ -173,6 +173,29 @@ a_row_that_goes_to_another_listed_value_is_there_once(void)
 	for (int at = 0; at < 5; at++) {
 		check_race(count, back, at, "|4\nSELECT 1\n");
 		check_race(count, ahead, at, "|4\nSELECT 1\n");
+	}
+}
+
+static void
+a_value_that_passes_to_another_row_of_a_partial_index_is_found(void)
+{
+	/* Before the entry, the end of the entries, and the row. */
+	for (int at = 0; at < 3; at++) {
+		struct fixture f;
+		struct race r = {
+		    &f, "UPDATE t SET a = 1 - a", "UPDATE 2\n", at};
+
+		fixture_init(&f);
+		add_members(&f);
+		run(&f, "CREATE TABLE t (id int PRIMARY KEY, n int, a int)");
+		run(&f, "CREATE GLOBAL INDEX ON t (n) WHERE a = 1");
+		run(&f, "INSERT INTO t VALUES (1, 7, 0), (2, 7, 1)");
+		f.mem.before_read = race_ev;
+		f.mem.before_arg = &r;
+		CHECK_STR(run(&f, "SELECT id FROM t WHERE n = 7 AND a = 1"),
+		    "|1\nSELECT 1\n");
+		CHECK(!f.mem.before_read);
+		fixture_fini(&f);
 	}
 }
 
@@ -226,6 +249,8 @@ open_columns_are_probed(void)
 }
 
 CU_MAIN("probe",
+    {"a_value_that_passes_to_another_row_of_a_partial_index_is_found",
+	a_value_that_passes_to_another_row_of_a_partial_index_is_found},
     {"a_list_is_one_scan_of_its_places", a_list_is_one_scan_of_its_places},
     {"beyond_its_bounds_the_index_is_scanned",
 	beyond_its_bounds_the_index_is_scanned},

@@ -97,9 +97,6 @@ st_serving_begin(struct st_serving *s, uint64_t catalog)
 		s->consistency = CL_ONE;
 	ok = s->consistency == CL_ONE ? begin_any(s, catalog)
 				      : begin_led(s, catalog);
-	if (ok && mutate("lease_unchecked_after") && s->consistency != CL_ONE)
-		ok = st_groups_confirm(
-		    s->groups, s->ballots, s->n, s->deadline_us);
 	if (ok) {
 		s->adopted_at = adoptions(s);
 		if (s->n)

@@ -4,6 +4,7 @@
 #include "storage/raft/catalog.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/entry.h"
+#include "storage/txn/prepare.h"
 
 struct node_rig nr;
 
@@ -136,4 +137,60 @@ first_leads(struct st_gid gid)
 	struct st_refusal why;
 
 	return st_group_lead(nr.node, gid, 0, soon(), &why) != NULL;
+}
+
+struct cl_resolve
+prepare_part(const struct cl_propose *p, const struct st_group *coordinator,
+    uint64_t routed, enum cl_outcome expected)
+{
+	const struct st_ballot *b = &coordinator->ballot;
+	const struct cl_prepare m = {.placement = p->placement,
+	    .slot = p->slot,
+	    .epoch = p->epoch,
+	    .txn_placement = coordinator->gid.placement,
+	    .txn_slot = coordinator->gid.slot,
+	    .txn_epoch = coordinator->gid.epoch,
+	    .txn_stamp = st_now(nr.node) + p->sequence,
+	    .txn_member = 1,
+	    .part = 1,
+	    .age = 1,
+	    .round = b->round,
+	    .member = b->member,
+	    .incarnation = b->incarnation,
+	    .deadline = p->deadline,
+	    .writes = p->writes,
+	    .n_writes = p->n_writes,
+	    .routed = routed};
+	struct cl_proposed out;
+
+	MUST(!st_prepare_serve(nr.node, nr.r.arena, &m, 0, &out));
+	CHECK(out.outcome == expected);
+	return (struct cl_resolve){.placement = m.placement,
+	    .slot = m.slot,
+	    .epoch = m.epoch,
+	    .txn_placement = m.txn_placement,
+	    .txn_slot = m.txn_slot,
+	    .txn_epoch = m.txn_epoch,
+	    .txn_stamp = m.txn_stamp,
+	    .txn_member = m.txn_member,
+	    .outcome = CL_ABORT,
+	    .deadline = m.deadline};
+}
+
+struct cl_resolve
+prepare_row(const struct st_group *g, const struct cl_table *t, int64_t id)
+{
+	uint16_t slot;
+	struct cl_write w = {CL_WRITE_PUT, nr_key(&nr, t, id, &slot),
+	    nr_row(&nr, t, id, "v", 0)};
+	const struct cl_propose p = {.placement = g->gid.placement,
+	    .slot = g->gid.slot,
+	    .epoch = g->gid.epoch,
+	    .sequence = ++nr.sequence,
+	    .deadline = st_now(nr.node) + CL_STAMP_OF_MS(20000),
+	    .writes = &w,
+	    .n_writes = 1};
+
+	MUST(slot == g->gid.slot);
+	return prepare_part(&p, g, 0, CL_APPLIED);
 }

@@ -45,5 +45,14 @@ struct st_group *lead_alone(struct rig *r);
 struct st_group *group_at(struct st_node *n, struct st_gid gid);
 /* Whether the first node leads the group, after an election if need be. */
 bool first_leads(struct st_gid gid);
+/* Prepares the proposal's writes at the first node, as part of a transaction
+ * that `coordinator` has not decided. Returns the message that aborts the part.
+ */
+struct cl_resolve prepare_part(const struct cl_propose *p,
+    const struct st_group *coordinator, uint64_t routed,
+    enum cl_outcome expected);
+/* The same with one row of the group, which is also the coordinator. */
+struct cl_resolve prepare_row(
+    const struct st_group *g, const struct cl_table *t, int64_t id);
 
 #endif

@@ -8,7 +8,9 @@
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/repair/resync.h"
+#include "storage/state/txns.h"
 #include "storage/t/cluster_rig.h"
+#include "storage/txn/decide.h"
 
 #define AWAIT(cond)                                                            \
 	do {                                                                   \
@@ -46,16 +48,26 @@ send_table(struct scene *x)
 	x->next = st_leave_gid(x->old, p.id);
 }
 
-/* What the leader would tell the catalog's. */
-static bool
-is_done(const struct scene *x)
+/* What the leader would tell the catalog's. With a wait, it first tries to let
+ * the table go. */
+static uint8_t
+ask_leader(const struct scene *x, uint64_t wait_us)
 {
 	struct cl_slot_ref slot = {.slot = x->old.slot, .epoch = x->old.epoch};
-	struct cl_leave m = {.table = x->table, .slots = &slot, .n_slots = 1};
+	struct cl_leave m = {.table = x->table,
+	    .wait_us = wait_us,
+	    .slots = &slot,
+	    .n_slots = 1};
 	struct cl_progress out;
 
 	st_leave_serve(nr.node, nr.r.arena, &m, 0, soon(), &out);
-	return !table_now(x)->goes_to || out.slots[0].state == CL_SLOT_DONE;
+	return out.slots[0].state;
+}
+
+static bool
+is_done(const struct scene *x)
+{
+	return ask_leader(x, 0) == CL_SLOT_DONE || !table_now(x)->goes_to;
 }
 
 /* Its copy is made anew, from a state that is past the entry. */
@@ -70,12 +82,11 @@ skip_leave(const struct scene *x, const struct second *s)
 	AWAIT(st_group_complete(g));
 }
 
-/* Only the leader has applied the entry. */
-static void
-let_go(struct scene *x)
+/* Returns a group of the table that the first node leads. */
+static struct st_group *
+start_nodes(struct scene *x)
 {
 	const struct cl_placement *p;
-	struct st_group *g;
 
 	nr.conf.replication = 3;
 	nr_node(&nr);
@@ -89,7 +100,15 @@ let_go(struct scene *x)
 	while (p->slots[x->old.slot].members[0] != 1)
 		x->old.slot++;
 	AWAIT(first_leads(x->old));
-	g = group_at(nr.node, x->old);
+	return group_at(nr.node, x->old);
+}
+
+/* Only the leader has applied the entry. */
+static void
+let_go(struct scene *x)
+{
+	struct st_group *g = start_nodes(x);
+
 	st_group_hold(group_at(x->second.node, x->old));
 	st_group_hold(group_at(x->third.node, x->old));
 	send_table(x);
@@ -225,7 +244,37 @@ who_is_down_and_may_yet_begin_is_waited_for_until_it_is_removed(void)
 	on_cluster(third_is_down);
 }
 
+static void
+prepared_part(struct rig *r)
+{
+	struct scene x;
+	struct st_group *g = start_nodes(&x);
+	struct cl_resolved resolved;
+	struct cl_resolve part;
+	uint16_t slot;
+	int64_t id = 0;
+
+	(void)r;
+	do
+		(void)nr_key(&nr, table_now(&x), ++id, &slot);
+	while (slot != x.old.slot);
+	part = prepare_row(g, table_now(&x), id);
+	send_table(&x);
+	(void)ask_leader(&x, 1);
+	MUST(!st_group_left(g, x.table) || list_empty(st_txns_parts(g->txns)));
+	st_resolve_serve(nr.node, &part, 0, &resolved);
+	end_scene(&x);
+}
+
+static void
+a_table_stays_until_its_prepared_parts_are_resolved(void)
+{
+	on_cluster(prepared_part);
+}
+
 CU_MAIN("leave",
+    {"a_table_stays_until_its_prepared_parts_are_resolved",
+	a_table_stays_until_its_prepared_parts_are_resolved},
     {"a_quorum_has_the_new_group_though_most_replicas_were_resynchronized",
 	a_quorum_has_the_new_group_though_most_replicas_were_resynchronized},
     {"a_damaged_copy_does_not_begin_the_new_group",

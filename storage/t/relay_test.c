@@ -6,9 +6,9 @@
 
 #define SEEN 100u /* a serial of the earlier relay */
 
-/* Attaches a worker that knows workers 1 and 2. */
+/* Attaches a worker that knows workers 1 and 2, and has seen that serial. */
 static const struct cl_relay_mail *
-attach(struct second *caller, uint64_t worker, uint64_t poll)
+attach_at(struct second *caller, uint64_t worker, uint64_t poll, uint64_t seen)
 {
 	struct cl_relay_worker known[] = {{1, 1}, {2, 2}};
 	struct cl_relay_poll m = {.worker = worker,
@@ -16,8 +16,8 @@ attach(struct second *caller, uint64_t worker, uint64_t poll)
 	    .poll = poll,
 	    .attach = 1,
 	    .listening = 1,
-	    .seen = SEEN,
-	    .completed = SEEN,
+	    .seen = seen,
+	    .completed = seen,
 	    .known = known,
 	    .n_known = 2};
 	const struct cl_relay_mail *mail;
@@ -29,6 +29,12 @@ attach(struct second *caller, uint64_t worker, uint64_t poll)
 	mail = reply.msg;
 	MUST(mail->reason == CL_REFUSE_NONE);
 	return mail;
+}
+
+static const struct cl_relay_mail *
+attach(struct second *caller, uint64_t worker, uint64_t poll)
+{
+	return attach_at(caller, worker, poll, SEEN);
 }
 
 static void
@@ -140,7 +146,32 @@ a_new_worker_gets_the_closed_gates(void)
 	on_cluster(late_workers);
 }
 
+static void
+workers_behind(struct rig *r)
+{
+	struct second caller;
+
+	(void)r;
+	nr_node(&nr);
+	start_second(&caller, "second", true);
+	settle(&caller);
+	CHECK(!attach(&caller, 1, 1)->missed);
+	CHECK(!attach_at(&caller, 2, 1, SEEN + 1)->missed);
+	CHECK(attach(&caller, 1, 2)->missed == SEEN + 1);
+	CHECK(attach(&caller, 3, 1)->missed == SEEN + 1);
+	stop_second(&caller);
+	nr_node_stop(&nr);
+}
+
+static void
+a_listener_is_told_what_it_missed_at_the_earlier_relay(void)
+{
+	on_cluster(workers_behind);
+}
+
 CU_MAIN("relay",
+    {"a_listener_is_told_what_it_missed_at_the_earlier_relay",
+	a_listener_is_told_what_it_missed_at_the_earlier_relay},
     {"a_new_worker_gets_the_closed_gates", a_new_worker_gets_the_closed_gates},
     {"a_completed_batch_is_not_posted_again",
 	a_completed_batch_is_not_posted_again},

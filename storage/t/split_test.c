@@ -8,10 +8,13 @@
 #include "storage/placement/handover.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
+#include "storage/raft/replicate.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
+#include "storage/state/txns.h"
 #include "storage/t/cluster_rig.h"
+#include "storage/txn/decide.h"
 
 #define AWAIT(cond)                                                            \
 	do {                                                                   \
@@ -516,7 +519,35 @@ a_read_resumes_the_backfill_of_a_new_group(void)
 	on_cluster(unfinished_backfill);
 }
 
+static void
+prepared_part(struct rig *r)
+{
+	struct cl_resolved resolved;
+	struct cl_resolve part;
+	struct scene x;
+
+	(void)r;
+	begin_scene(&x);
+	release(&x.second);
+	release(&x.third);
+	part = prepare_row(x.leader, x.table, x.upper);
+	AWAIT(st_replicate_keeps_up(x.leader, st_node_member(x.second.node)));
+	want_split();
+	(void)is_done();
+	MUST(st_group_logged(x.leader).groups != 2 ||
+	     list_empty(st_txns_parts(x.leader->txns)));
+	st_resolve_serve(nr.node, &part, 0, &resolved);
+	end_scene(&x);
+}
+
+static void
+no_prepared_part_crosses_the_fence(void)
+{
+	on_cluster(prepared_part);
+}
+
 CU_MAIN("split",
+    {"no_prepared_part_crosses_the_fence", no_prepared_part_crosses_the_fence},
     {"a_frozen_tombstone_stays_though_the_catalog_lacks_its_table",
 	a_frozen_tombstone_stays_though_the_catalog_lacks_its_table},
     {"a_replica_that_lags_behind_the_arrival_gets_the_same_rows",

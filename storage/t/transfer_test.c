@@ -24,7 +24,6 @@
 #include "storage/txn/decide.h"
 #include "storage/txn/drain.h"
 #include "storage/txn/lock_copy.h"
-#include "storage/txn/prepare.h"
 #include "storage/txn/rowlocks_int.h"
 #include "storage/txn/watch.h"
 
@@ -180,36 +179,8 @@ static struct cl_resolve
 prepare(int64_t id, uint64_t routed, enum cl_outcome expected)
 {
 	const struct cl_propose p = proposal(HOME, id);
-	const struct st_ballot *b = &x.leader[AWAY]->ballot;
-	const struct cl_prepare m = {.placement = p.placement,
-	    .epoch = 1,
-	    .txn_placement = p.placement,
-	    .txn_slot = AWAY,
-	    .txn_epoch = 1,
-	    .txn_stamp = st_now(nr.node) + p.sequence,
-	    .txn_member = 1,
-	    .part = 1,
-	    .age = 1,
-	    .round = b->round,
-	    .member = b->member,
-	    .incarnation = b->incarnation,
-	    .deadline = p.deadline,
-	    .writes = p.writes,
-	    .n_writes = 1,
-	    .routed = routed};
-	struct cl_proposed out;
 
-	MUST(!st_prepare_serve(nr.node, nr.r.arena, &m, 0, &out));
-	CHECK(out.outcome == expected);
-	return (struct cl_resolve){.placement = p.placement,
-	    .epoch = 1,
-	    .txn_placement = p.placement,
-	    .txn_slot = AWAY,
-	    .txn_epoch = 1,
-	    .txn_stamp = m.txn_stamp,
-	    .txn_member = 1,
-	    .outcome = CL_ABORT,
-	    .deadline = p.deadline};
+	return prepare_part(&p, x.leader[AWAY], routed, expected);
 }
 
 static bool

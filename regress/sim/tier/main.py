@@ -13,8 +13,11 @@ import time
 import zlib
 from pathlib import Path
 
+from catchers import read_mutants
+from mutants import check_mutants
+from reseed import print_rates, reseed
 from runs import TOP, Simulator, Tier
-from search import check_all_listed, check_mutants, check_probes, entries
+from search import check_all_listed, check_probes, entries
 
 # A seed also selects the kind of the tables (RUN_ORDERED_SEEDS in drive.h).
 HASHED, ORDERED, ENTRY_TABLES = 0, 10**10, 2 * 10**10
@@ -136,12 +139,22 @@ def print_tests(sim):
     print("--steps", *["--fresh 1200"] * LONG, sep="\n")
     for name in sim.scenarios():
         print("--fixed " + name, "--sanitized " + name, sep="\n")
-    for catcher in sorted({entry[1] for entry in entries("mutants")} - {"-"}):
+    for catcher in sorted({mutant.catcher for mutant in read_mutants()}):
         print("--mutants " + catcher)
 
 
-def mutated(seconds):
-    return Simulator("mutations", "SKAIDB_SIM_MUTATIONS", seconds)
+def run_mutants(tier, args):
+    mutants = [mutant for mutant in read_mutants()
+               if not args.names or {mutant.name, mutant.catcher} & set(args.names)]
+    sim = None
+    if any(mutant.is_simulated for mutant in mutants):
+        sim = Simulator("mutations", "SKAIDB_SIM_MUTATIONS", args.seconds)
+    if sim and args.reseed:
+        reseed(tier, sim, mutants, args.minutes)
+    elif sim and args.rate:
+        print_rates(tier, sim, mutants, args.rate)
+    else:
+        check_mutants(tier, sim, mutants)
 
 
 def summarize(sim):
@@ -163,6 +176,8 @@ def arguments():
     parser.add_argument("--from", type=int, dest="first")
     parser.add_argument("--jobs", type=int, default=len(os.sched_getaffinity(0)))
     parser.add_argument("--seconds", type=int, default=60)
+    parser.add_argument("--minutes", type=float, default=30)
+    parser.add_argument("--rate", type=int)
     parser.add_argument("names", nargs="*")
     args = parser.parse_intermixed_args()
     if args.reseed and not (args.mutants or args.probes):
@@ -221,7 +236,7 @@ def main():
     if args.probes or not args.mutants:
         run_without_mutants(tier, args)
     if args.mutants:
-        check_mutants(tier, lambda: mutated(args.seconds), args.names, args.reseed)
+        run_mutants(tier, args)
     for failure in tier.failures:
         print("failed:", failure)
     print(f"{tier.passed} passed, {len(tier.failures)} failed")

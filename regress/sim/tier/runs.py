@@ -77,12 +77,13 @@ class Simulator:
         listed = subprocess.check_output([self.path, "--list"], text=True)
         return [line.split()[0] for line in listed.splitlines()]
 
-    def run(self, scenario, seed, seconds=None, mutant=None, options=()):
+    def run(self, scenario, seed, seconds=None, mutant=None, options=(), limit=None):
         args = f"--scenario {scenario} --seed {seed}"
         args += f" --seconds {seconds or self.seconds}"
         repeat = command_line(f"regress/sim/run {args} --trace", VARIANT=self.variant,
                               MUTATE=mutant)
-        return execute([self.path, *args.split(), *options], repeat, mutant, self.limit)
+        return execute([self.path, *args.split(), *options], repeat, mutant,
+                       limit or self.limit)
 
     def result(self, scenario, seed, seconds=None):
         """Like run(), but reuses the result of an equal run."""

@@ -1,14 +1,15 @@
 #include "expr/new_names.h"
 
 #include "cluster/catalog_kind.h"
+#include "cluster/feature.h"
 #include "cluster/options.h"
+#include "cluster/roles.h"
 #include "cluster/settings.h"
 #include "expr/name_settings.h"
 #include "expr/op.h"
 #include "expr/upgrade/convert.h"
 #include "expr/xml/xml.h"
 
-#define NO_POSTGRES UINT32_MAX
 #define ENTRY(kind_, postgres_, level_, names_, ...)                           \
 	{.kind = (kind_),                                                      \
 	    .postgres = (postgres_),                                           \
@@ -160,17 +161,105 @@ ex_competes(const struct cl_object *o, const struct ex_new_name *x)
 	return x->kind == EX_NAME_OF_OPERATOR && op && op->func == x->id;
 }
 
+static struct str
+name_of(const struct cl_object *o)
+{
+	return o->kind == CL_ROUTINE    ? o->u.routine.name
+	       : o->kind == CL_OPERATOR ? o->u.op.name
+					: cl_object_label(o);
+}
+
+static const struct ex_new_name *
+contested_entry(const struct cl_object *o, uint32_t from, uint32_t to)
+{
+	for (const struct ex_new_name *x = table; x < TABLE_END; x++)
+		if (x->level > from && x->level <= to &&
+		    is_listed(
+			str_c(x->names), listed_form(x->kind, name_of(o))) &&
+		    ex_competes(o, x))
+			return x;
+	return NULL;
+}
+
 struct str
 ex_contested_name(const struct cl_object *o, uint32_t from, uint32_t to)
 {
-	const struct str name = o->kind == CL_ROUTINE    ? o->u.routine.name
-				: o->kind == CL_OPERATOR ? o->u.op.name
-							 : cl_object_label(o);
+	const struct ex_new_name *x = contested_entry(o, from, to);
 
-	for (const struct ex_new_name *x = table; x < TABLE_END; x++)
-		if (x->level > from && x->level <= to &&
-		    is_listed(str_c(x->names), listed_form(x->kind, name)) &&
-		    ex_competes(o, x))
-			return listed_form(x->kind, name);
-	return STR("");
+	return x ? listed_form(x->kind, name_of(o)) : STR("");
+}
+
+/* ---- routines of earlier releases ---- */
+
+bool
+ex_has_former_names(const struct cl_catalog *c, const struct cl_routine *r)
+{
+	struct str options = r->options, name, value;
+
+	while (cl_options_next(&options, &name, &value))
+		if (str_eq(name, STR(EX_ROUTINE_FORMER_NAMES)))
+			return true;
+	return ex_converted_level(c) < CL_FEATURE_OVERRIDABLE_NAMES;
+}
+
+/* Below this level, the objects of every role hid the built-in. */
+static uint32_t
+former_level(const struct ex_new_name *x)
+{
+	return x->kind == EX_NAME_IMPLIED ? CL_FEATURE_CONVERSION
+					  : CL_FEATURE_GEOMETRY;
+}
+
+/* It precedes the name in cl_role.kept_names. */
+static struct str
+prefix_of(const struct ex_new_name *x)
+{
+	return x->kind == EX_NAME_IMPLIED ? STR("reserved ") : STR("");
+}
+
+static bool
+is_noted(const struct cl_role *r, const struct ex_new_name *x, struct str name)
+{
+	const struct str prefix = prefix_of(x);
+	struct cur in = cur_of(r->kept_names);
+
+	while (cur_ok(&in) && in.left) {
+		const struct str kept = cur_lenstr(&in);
+
+		if (str_has_prefix(kept, prefix) &&
+		    str_eq(listed_form(x->kind, str_skip(kept, prefix.len)),
+			listed_form(x->kind, name)))
+			return true;
+	}
+	return false;
+}
+
+bool
+ex_role_had_name(const struct cl_catalog *c, uint32_t role,
+    const struct ex_new_name *x, struct str name)
+{
+	const struct cl_role *r = cl_catalog_role(c, role);
+
+	return (ex_converted_level(c) < former_level(x) ||
+		   (r && is_noted(r, x, name))) &&
+	       ex_keeps_names(c);
+}
+
+bool
+ex_note_name(struct arena *a, struct cl_role *owner, const struct cl_object *o,
+    uint32_t from, uint32_t to)
+{
+	const struct ex_new_name *x =
+	    contested_entry(o, from, CL_FEATURE_OVERRIDABLE_NAMES);
+	struct buf names;
+
+	if (!x || from >= former_level(x) || to < former_level(x) ||
+	    is_noted(owner, x, name_of(o)))
+		return false;
+	buf_init(&names, a);
+	buf_str(&names, owner->kept_names);
+	buf_lenstr(&names, str_c(arena_printf(a, "%.*s%.*s",
+			       STR_FMT(prefix_of(x)), STR_FMT(name_of(o)))));
+	owner->kept_names = buf_view(&names);
+	return true;
 }

@@ -16,9 +16,12 @@ enum ex_name_kind {
 
 #define EX_IMPLIED_ARGS_MAX 2
 
+/* In the options of a routine from before CL_FEATURE_OVERRIDABLE_NAMES. */
+#define EX_ROUTINE_FORMER_NAMES "former_names"
+
 struct ex_new_name {
 	enum ex_name_kind kind;
-	uint32_t postgres; /* the first version that has it, or UINT32_MAX */
+	uint32_t postgres; /* the first version that has it */
 	/* From this feature level on, it takes its name in each database that
 	 * has no object of that name. 0: it has always had it. */
 	uint32_t level;
@@ -52,5 +55,18 @@ struct str ex_contested_name(
 /* Adds a name to the database's list. Returns false if it is there already. */
 bool ex_make_overridable(
     struct arena *a, struct cl_database *db, struct str name);
+
+/* Whether the routine's text keeps the rule of levels 10 and 11, because tables
+ * may store its results. The database's list does not count there. */
+bool ex_has_former_names(
+    const struct cl_catalog *c, const struct cl_routine *r);
+/* Whether that rule lets the objects of this role hide the entry's built-in in
+ * other roles' routines. */
+bool ex_role_had_name(const struct cl_catalog *c, uint32_t role,
+    const struct ex_new_name *x, struct str name);
+/* If a raise from `from` to `to` ends the time in which any role could take the
+ * name of `o`, notes it in the owner. Returns whether it has changed that. */
+bool ex_note_name(struct arena *a, struct cl_role *owner,
+    const struct cl_object *o, uint32_t from, uint32_t to);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "expr/func.h"
 
+struct cl_routine;
 struct ex_role_switch;
 
 /* How a subscription's session changes its role (sql/constraint/author.h). */
@@ -35,6 +36,9 @@ struct ex_routines {
 	/* Whether the innermost running routine, or else the session, follows
 	 * the rules of PostgreSQL 17 (sql/bind/version.h). May be NULL. */
 	bool (*follows_17)(const struct ex_routines *self, void *arg);
+	/* The innermost running routine, or NULL. May be NULL. */
+	const struct cl_routine *(*running)(
+	    const struct ex_routines *self, void *arg);
 };
 
 static inline bool

@@ -5,6 +5,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/definition.h"
 #include "cluster/event_log.h"
+#include "cluster/options.h"
 #include "cluster/roles.h"
 #include "cluster/templates.h"
 #include "expr/index.h"
@@ -109,6 +110,22 @@ record_icu(struct conversion *x, struct cl_object *o)
 	return true;
 }
 
+/* For the routines that pin_names marks. */
+static void
+note_in_owner(struct conversion *x, const struct cl_object *o)
+{
+	const struct cl_object *old =
+	    cl_ddl_find(x->ddl, CL_ROLE, cl_object_owner(x->catalog, o));
+	struct cl_object role;
+
+	if (!old || old->u.role.superuser || cl_predefined_role(old->id) ||
+	    cl_find(x->catalog, CL_HOLD, old->id))
+		return;
+	role = *old;
+	if (ex_note_name(x->arena, &role.u.role, o, x->from, x->to))
+		cl_ddl_replace(x->ddl, &role);
+}
+
 /* The name goes into the list of the object's database. A superuser's object
  * needs no entry, and one would open the name to every role. */
 static bool
@@ -118,6 +135,8 @@ keep_name(struct conversion *x, struct cl_object *o)
 	const struct cl_object *old;
 	struct cl_object db;
 
+	if (!o->unnamed && x->from < CL_FEATURE_CONVERSION)
+		note_in_owner(x, o);
 	if (!name.len || o->unnamed || !ex_keeps_names(x->catalog) ||
 	    cl_role_is_superuser(x->catalog, cl_object_owner(x->catalog, o)))
 		return false;
@@ -131,6 +150,38 @@ keep_name(struct conversion *x, struct cl_object *o)
 	cl_ddl_replace(x->ddl, &db);
 	report(x, o, "keeps its name by " EX_OVERRIDABLE_NAMES);
 	return false;
+}
+
+/* Other bodies are bound when they are stored. */
+static bool
+pin_names(struct conversion *x, struct cl_object *o)
+{
+	struct cl_routine *f = &o->u.routine;
+	const struct str before = f->options;
+
+	if (f->standard_body || f->form == CL_AGGREGATE ||
+	    cl_options_reset(x->arena, before, STR(EX_ROUTINE_FORMER_NAMES))
+		    .len != before.len)
+		return false;
+	f->options = cl_options_set(
+	    x->arena, before, STR(EX_ROUTINE_FORMER_NAMES), STR("1"));
+	return true;
+}
+
+/* At levels 10 and 11, the role that wrote a row decided what such a name
+ * meant.
+ */
+static bool
+mark_contested(struct conversion *x, struct cl_object *o)
+{
+	const uint32_t before = o->u.table.unverified;
+
+	if (x->from < CL_FEATURE_GEOMETRY && ex_keeps_names(x->catalog))
+		return false;
+	if (!x->reach)
+		x->reach = ex_reach_of_rivals(x->arena, x->catalog, true);
+	o->u.table.unverified |= ex_reach_results(x->reach, o->id);
+	return o->u.table.unverified != before;
 }
 
 /* A procedure with a SET clause could no longer commit. */
@@ -252,6 +303,8 @@ static const struct step {
     {EVERY_LEVEL, CL_TYPE, keep_name},
     {EVERY_LEVEL, CL_ROUTINE, keep_name},
     {EVERY_LEVEL, CL_OPERATOR, keep_name},
+    {CL_FEATURE_OVERRIDABLE_NAMES, CL_ROUTINE, pin_names},
+    {CL_FEATURE_OVERRIDABLE_NAMES, CL_TABLE, mark_contested},
     {CL_FEATURE_INDEX_LIBRARIES, CL_INDEX, record_libraries},
     {CL_FEATURE_LOCALES, CL_TABLE, record_icu},
     /* 0.4.0 stopped after 1,000 tables. */

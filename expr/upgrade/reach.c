@@ -5,10 +5,15 @@
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/needs.h"
+#include "cluster/roles.h"
+#include "expr/new_names.h"
 #include "expr/upgrade/compat.h"
 #include "expr/user_type.h"
 
 enum direction { USES, USED_BY, DIRECTIONS };
+
+/* Which texts count as following the level. */
+enum subject { VALUES, ONE_ROUTINE, FORMER_RIVALS, RIVALS };
 
 /* An object, a word, or one kind of a table's results. */
 struct vertex {
@@ -16,6 +21,9 @@ struct vertex {
 	/* USES: a stored result uses it. USED_BY: it follows the level. */
 	bool marked[DIRECTIONS];
 	struct vertex *next[DIRECTIONS]; /* in ex_reach.work */
+	/* Of a word: the ordinary role whose object shares it with a built-in.
+	 * 0: none; UINT32_MAX: several. */
+	uint32_t rival;
 };
 
 struct edge {
@@ -26,7 +34,8 @@ struct edge {
 struct ex_reach {
 	struct arena *arena;
 	const struct cl_catalog *catalog;
-	uint32_t only; /* see ex_reach_of_routine; 0: none */
+	enum subject subject;
+	uint32_t only; /* for ONE_ROUTINE */
 	struct map *objects, *words;
 	struct vertex *work[DIRECTIONS]; /* marked, but not yet followed */
 	struct buf key;
@@ -120,8 +129,28 @@ add_name(struct ex_reach *g, const struct cl_object *o, struct str name)
 {
 	struct str key =
 	    word_key(g, cl_object_database(g->catalog, o), ex_next_word(&name));
+	struct vertex *word = vertex_in(g, g->words, key);
+	uint32_t owner;
 
-	add_edge(g, vertex_in(g, g->words, key), vertex_of(g, o->id, 0));
+	add_edge(g, word, vertex_of(g, o->id, 0));
+	if (g->subject < FORMER_RIVALS || o->kind == CL_CAST ||
+	    !ex_contested_name(o, 0, UINT32_MAX).len)
+		return;
+	owner = cl_object_owner(g->catalog, o);
+	if (!cl_role_is_superuser(g->catalog, owner))
+		word->rival =
+		    !word->rival || word->rival == owner ? owner : UINT32_MAX;
+}
+
+static bool
+is_contested(
+    const struct ex_reach *g, const struct cl_routine *f, uint32_t rival)
+{
+	if (!rival || f->standard_body)
+		return false;
+	return g->subject == FORMER_RIVALS
+		   ? rival != f->owner
+		   : !ex_has_former_names(g->catalog, f);
 }
 
 static void
@@ -131,14 +160,16 @@ add_body(struct ex_reach *g, const struct cl_object *o)
 	struct str text = o->u.routine.body.text, word;
 	struct vertex *v = vertex_of(g, o->id, 0), *used;
 
-	if (g->only ? o->id == g->only
-		    : ex_routine_follows_level(&o->u.routine))
+	if (g->subject == VALUES ? ex_routine_follows_level(&o->u.routine)
+				 : o->id == g->only)
 		mark(g, v, USED_BY);
 	do {
 		word = ex_next_word(&text);
 		used = map_get(g->words, word_key(g, database, word));
 		if (used)
 			add_edge(g, v, used);
+		if (used && is_contested(g, &o->u.routine, used->rival))
+			mark(g, v, USED_BY);
 	} while (word.len);
 }
 
@@ -185,7 +216,7 @@ need_ev(void *arg, const struct cl_need *need)
 static void
 add_sql(struct ex_reach *g, struct vertex *v, const struct cl_stored_sql *sql)
 {
-	if (!g->only && ex_text_depends_on_level(sql->text))
+	if (g->subject == VALUES && ex_text_depends_on_level(sql->text))
 		mark(g, v, USED_BY);
 	for (uint32_t i = 0; i < sql->n_references; i++)
 		add_use(g, v, sql->references[i].kind, sql->references[i].id);
@@ -246,9 +277,9 @@ add_object(struct ex_reach *g, const struct cl_object *o)
 		add_name(g, o, STR("execute"));
 }
 
-struct ex_reach *
-ex_reach_of_routine(
-    struct arena *a, const struct cl_catalog *c, uint32_t routine)
+static struct ex_reach *
+build(struct arena *a, const struct cl_catalog *c, enum subject subject,
+    uint32_t routine)
 {
 	static const enum cl_kind kinds[] = {
 	    CL_TABLE, CL_VIEW, CL_TYPE, CL_ROUTINE, CL_OPERATOR, CL_CAST};
@@ -257,6 +288,7 @@ ex_reach_of_routine(
 
 	*g = (struct ex_reach){.arena = a,
 	    .catalog = c,
+	    .subject = subject,
 	    .only = routine,
 	    .objects = map_new(a),
 	    .words = map_new(a)};
@@ -274,7 +306,20 @@ ex_reach_of_routine(
 struct ex_reach *
 ex_reach_new(struct arena *a, const struct cl_catalog *c)
 {
-	return ex_reach_of_routine(a, c, 0);
+	return build(a, c, VALUES, 0);
+}
+
+struct ex_reach *
+ex_reach_of_routine(
+    struct arena *a, const struct cl_catalog *c, uint32_t routine)
+{
+	return build(a, c, ONE_ROUTINE, routine);
+}
+
+struct ex_reach *
+ex_reach_of_rivals(struct arena *a, const struct cl_catalog *c, bool former)
+{
+	return build(a, c, former ? FORMER_RIVALS : RIVALS, 0);
 }
 
 bool

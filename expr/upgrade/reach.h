@@ -13,6 +13,12 @@ struct ex_reach *ex_reach_new(struct arena *a, const struct cl_catalog *c);
 /* The graph in which only this routine counts as following the level. */
 struct ex_reach *ex_reach_of_routine(
     struct arena *a, const struct cl_catalog *c, uint32_t routine);
+/* The graph in which a routine counts if its text has a name that an ordinary
+ * role's object shares with a built-in (expr/new_names.h). With `former`, that
+ * role must not be the routine's owner. Without it, routines that have the
+ * former names do not count. */
+struct ex_reach *ex_reach_of_rivals(
+    struct arena *a, const struct cl_catalog *c, bool former);
 /* Whether a stored result may come from the routine. */
 bool ex_reach_uses(const struct ex_reach *g, uint32_t routine);
 /* Whether the routine, type or index leads to text that follows the level. */

@@ -133,10 +133,17 @@ follows_17_ev(const struct ex_routines *self, void *arg)
 	return gw_follows_17(gw_session_of(arg));
 }
 
-const struct ex_routines gw_routines = {
-    call_ev, &set_of_results, gw_admit_builtin, NULL, follows_17_ev};
-const struct ex_routines gw_applied_routines = {
-    call_ev, &set_of_results, gw_admit_builtin, &gw_authors, follows_17_ev};
+static const struct cl_routine *
+running_ev(const struct ex_routines *self, void *arg)
+{
+	(void)self;
+	return gw_routine_running(gw_session_of(arg));
+}
+
+const struct ex_routines gw_routines = {call_ev, &set_of_results,
+    gw_admit_builtin, NULL, follows_17_ev, running_ev};
+const struct ex_routines gw_applied_routines = {call_ev, &set_of_results,
+    gw_admit_builtin, &gw_authors, follows_17_ev, running_ev};
 
 static struct err *
 refuse_effects(void *arg, struct arena *a, unsigned properties)
@@ -149,7 +156,7 @@ refuse_effects(void *arg, struct arena *a, unsigned properties)
 }
 
 const struct ex_routines gw_no_routines = {
-    NULL, NULL, refuse_effects, NULL, follows_17_ev};
+    NULL, NULL, refuse_effects, NULL, follows_17_ev, running_ev};
 
 struct err *
 gw_routine_trigger(void *arg, struct arena *a,

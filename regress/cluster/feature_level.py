@@ -111,6 +111,46 @@ def without_kept_names_only_the_objects_of_superusers_keep_theirs():
               [(7, "<a/>")])
 
 
+SHIMS = """create role other; grant create on schema public to other; set role other;
+    create function hashint4(int) returns int immutable return $1;
+    create function to_hash(int) returns int immutable language plpgsql
+    as 'begin return hashint4($1); end';
+    set role maker;
+    create function time_bucket(interval, timestamp) returns timestamp return $2;
+    create function week(timestamp) returns timestamp immutable language plpgsql
+    as $$begin return time_bucket('7 days'::interval, $1); end$$;
+    create function h(int) returns int immutable language plpgsql
+    as 'begin return hashint4($1); end';
+    create table u (k int, d timestamp); insert into u values (1, '2024-05-17');
+    create unique index on u (h(k)); create unique index on u (week(d))"""
+
+
+@claim
+def routines_of_an_earlier_level_keep_the_meaning_of_their_names():
+    def is_unchanged():
+        for role in "maker", "other", "postgres":
+            equal(cluster.query(f"""set role {role};
+                select h(1), to_hash(1), week('2024-05-17') <> '2024-05-17'"""),
+                  [(-1905060026, 1, True)], role)
+        for row in "1, null", "null, '2024-05-16'":
+            equal(cluster.refusal(f"insert into u values ({row})").pgcode, "23505")
+
+    with Cluster(2, 1, level=11) as cluster:
+        cluster.query(MAKER)
+        cluster.query(SHIMS)
+        is_unchanged()
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        cluster.wait_works()
+        check("public.u" not in raise_level(cluster, 12), "the table is in doubt")
+        is_unchanged()
+        cluster.query("""create or replace function h(int) returns int immutable
+            language sql as 'select hashint4($1)'""")
+        is_unchanged()
+        equal(cluster.query("select hashint4(1)"), [(1,)])
+
+
 STAYS = """create extension btree_gist;
     create table stay (id int generated always as identity, room int, nights int4range,
         exclude using gist (room with =, nights with &&)) partition by list (room);

@@ -5,9 +5,12 @@
 #include "cluster/roles.h"
 #include "expr/name_settings.h"
 #include "expr/op.h"
+#include "expr/routines.h"
 #include "expr/upgrade/convert.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
+#include "sql/routine/call.h"
+#include "sql/routine/resolve.h"
 
 bool
 sql_prefers_user_objects(const struct sql_env *env)
@@ -41,81 +44,85 @@ could_predate(const struct ex_new_name *x, const uint32_t *types, uint32_t n)
 	return x->level != 0;
 }
 
-struct rivals {
-	const struct cl_catalog *catalog;
-	const struct ex_new_name *entry;
-	uint32_t n, n_of_superusers;
-};
-
-static void
-count(struct rivals *r, const struct cl_object *o)
+/* The routine whose text is being bound, or NULL. */
+static const struct cl_routine *
+routine_of(const struct sql_env *env)
 {
-	if (!o || !ex_competes(o, r->entry))
-		return;
-	r->n++;
-	r->n_of_superusers +=
-	    cl_role_is_superuser(r->catalog, cl_object_owner(r->catalog, o));
+	const struct ex_routines *routines = env->ex ? env->ex->routines : NULL;
+
+	if (env->body && !env->body->callable->routine->standard_body)
+		return env->body->callable->routine;
+	return routines && routines->running
+		   ? routines->running(routines, env->ex->arg)
+		   : NULL;
 }
 
-static void
-count_schema(struct rivals *r, uint32_t schema, struct str name)
-{
-	const struct cl_catalog *c = r->catalog;
-	const struct cl_operator *op;
-	const struct cl_routine *f;
-
-	for (size_t at = 0; (f = cl_routine_each(c, schema, name, &at));)
-		count(r, cl_find(c, CL_ROUTINE, f->id));
-	for (size_t at = 0; (op = cl_operator_each(c, schema, name, &at));)
-		count(r, cl_find(c, CL_OPERATOR, op->id));
-	name = str_skip(name, str_has_prefix(name, STR("_")));
-	count(r, cl_find_name(c, CL_TYPE, schema, name));
-	count(r, cl_find_relation(c, schema, name));
-}
-
-/* Whether the path has objects that compete with the built-in, and superusers
- * own all of them. Every role trusts those already. */
+/* The rule, for an object of this owner. x may be NULL. */
 static bool
-is_taken_by_superusers(
-    const struct sql_env *env, const struct ex_new_name *x, struct str name)
+precedes(const struct sql_env *env, const struct ex_new_name *x,
+    struct str name, uint32_t owner, const uint32_t *types, uint32_t n)
 {
-	struct rivals r = {env->catalog, x, 0, 0};
+	const struct cl_catalog *c = env->catalog;
+	const struct cl_routine *in;
 
-	for (uint32_t i = 0; i < env->n_path; i++)
-		if (env->path[i] != CL_SCHEMA_TEMP)
-			count_schema(&r, env->path[i], name);
-	return r.n && r.n == r.n_of_superusers;
-}
-
-/* The rule. x may be NULL. */
-static bool
-yields(const struct sql_env *env, const struct ex_new_name *x, struct str name,
-    const uint32_t *types, uint32_t n)
-{
 	if (!x)
 		return false;
+	if (!could_predate(x, types, n))
+		return version_lacks(env, x);
+	if (cl_role_is_superuser(c, owner) || sql_prefers_user_objects(env))
+		return true;
+	in = routine_of(env);
+	if (in && x->level <= CL_FEATURE_OVERRIDABLE_NAMES &&
+	    ex_has_former_names(c, in))
+		return owner == in->owner ||
+		       ex_role_had_name(c, owner, x, name);
 	return version_lacks(env, x) ||
-	       (could_predate(x, types, n) &&
-		   (ex_is_overridable(env->catalog, env->database, x, name) ||
-		       is_taken_by_superusers(env, x, name) ||
-		       sql_prefers_user_objects(env)));
+	       ex_is_overridable(c, env->database, x, name);
+}
+
+bool
+sql_routine_precedes(const struct sql_env *env, const struct cl_routine *r,
+    uint32_t id, const uint32_t *types, uint32_t n)
+{
+	return precedes(env, ex_new_name(EX_NAME_OF_ROUTINE, r->name, id),
+	    r->name, r->owner, types, n);
+}
+
+static bool
+has_inputs(const struct cl_routine *r, const uint32_t *types, uint32_t n)
+{
+	uint32_t k = 0;
+
+	for (uint32_t i = 0; i < r->n_args; i++)
+		if (cl_arg_is_input(&r->args[i]) &&
+		    (k == n || r->args[i].type != types[k++]))
+			return false;
+	return k == n;
 }
 
 bool
 sql_function_yields(const struct sql_env *env, struct str name, uint32_t id,
     const uint32_t *types, uint32_t n)
 {
-	return yields(
-	    env, ex_new_name(EX_NAME_OF_ROUTINE, name, id), name, types, n);
+	const struct ex_new_name *x = ex_new_name(EX_NAME_OF_ROUTINE, name, id);
+	const struct cl_routine *r;
+
+	for (uint32_t i = 0; x && i < env->n_path; i++)
+		for (size_t at = 0; env->path[i] != CL_SCHEMA_TEMP &&
+				    (r = cl_routine_each(env->catalog,
+					 env->path[i], name, &at));)
+			if ((!types || has_inputs(r, types, n)) &&
+			    precedes(env, x, name, r->owner, types, n))
+				return true;
+	return false;
 }
 
 /* A text that was stored before the built-in took its name has no note. */
 bool
 sql_call_yields(struct arena *a, const struct sql_env *env, struct str name,
-    uint32_t id, const uint32_t *types, uint32_t n)
+    uint32_t id, const uint32_t *types, uint32_t n, bool now)
 {
 	const struct ex_new_name *x = ex_new_name(EX_NAME_OF_ROUTINE, name, id);
-	const bool now = yields(env, x, name, types, n);
 
 	if (!x || !env->stored)
 		return now;
@@ -125,25 +132,56 @@ sql_call_yields(struct arena *a, const struct sql_env *env, struct str name,
 }
 
 bool
-sql_operator_yields(const struct sql_env *env, const struct ex_op *op)
+sql_operator_precedes(const struct sql_env *env, const struct cl_operator *own,
+    const struct ex_op *op)
 {
-	const struct str name = str_c(op->name);
+	return precedes(env,
+	    ex_new_name(EX_NAME_OF_OPERATOR, own->name, op->func), own->name,
+	    own->owner, NULL, 0);
+}
 
-	return yields(env, ex_new_name(EX_NAME_OF_OPERATOR, name, op->func),
-	    name, NULL, 0);
+/* An array type counts as the type of its elements. */
+static bool
+has_preceding_type(const struct sql_env *env, const struct ex_new_name *x,
+    uint32_t schema, struct str name)
+{
+	const struct cl_catalog *c = env->catalog;
+	const struct cl_object *o;
+
+	name = str_skip(name, str_has_prefix(name, STR("_")));
+	o = cl_find_name(c, CL_TYPE, schema, name);
+	if (!o)
+		o = cl_find_relation(c, schema, name);
+	return o && schema != CL_SCHEMA_TEMP &&
+	       precedes(env, x, name, cl_object_owner(c, o), NULL, 0);
 }
 
 bool
 sql_type_yields(const struct sql_env *env, struct str name)
 {
+	const struct ex_new_name *x = ex_new_name(EX_NAME_OF_TYPE, name, 0);
+
 	if (str_eq(name, STR("xml")))
 		return sql_prefers_user_objects(env);
-	return yields(
-	    env, ex_new_name(EX_NAME_OF_TYPE, name, 0), name, NULL, 0);
+	for (uint32_t i = 0; x && i < env->n_path; i++)
+		if (has_preceding_type(env, x, env->path[i], name))
+			return true;
+	return false;
 }
 
-static bool
-precedes_catalog(const struct sql_env *env, uint32_t schema)
+bool
+sql_type_is_passed_over(
+    const struct sql_env *env, uint32_t schema, struct str name)
+{
+	const struct ex_new_name *x = ex_new_name(EX_NAME_OF_TYPE, name, 0);
+
+	return x && x->level && !sql_schema_is_system(schema) &&
+	       !sql_precedes_catalog(env, schema) &&
+	       !has_preceding_type(env, x, schema, name);
+}
+
+bool
+sql_precedes_catalog(const struct sql_env *env, uint32_t schema)
 {
 	const struct sql_schemas path = sql_schemas_for(env, NULL);
 
@@ -159,9 +197,10 @@ sql_loses_to_implied(const struct sql_env *env, const struct sql_rival *r)
 	const struct ex_new_name *x = ex_new_name(EX_NAME_IMPLIED, r->name, 0);
 	const size_t size = r->n * sizeof *r->given;
 
-	if (!x || x->n_args != r->n || yields(env, x, r->name, NULL, 0))
+	if (!x || x->n_args != r->n ||
+	    precedes(env, x, r->name, r->owner, NULL, 0))
 		return false;
 	if (!memcmp(r->declared, x->args, size))
-		return !precedes_catalog(env, r->schema);
+		return !sql_precedes_catalog(env, r->schema);
 	return !memcmp(r->given, x->args, size);
 }

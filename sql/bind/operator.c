@@ -78,8 +78,20 @@ loses_to_implied(const struct search *s, const struct cl_operator *op)
 		if (given[i] == EX_UNKNOWN && given[1 - i] == op->args[i])
 			given[i] = op->args[i];
 	return sql_loses_to_implied(
-	    s->env, &(struct sql_rival){op->name, op->schema, 2 - skip,
-			op->args + skip, given + skip});
+	    s->env, &(struct sql_rival){op->name, op->schema, op->owner,
+			2 - skip, op->args + skip, given + skip});
+}
+
+/* An operator that a built-in hides must not hide one that precedes it. */
+static bool
+is_passed_over(const struct search *s, const struct cl_operator *op)
+{
+	const struct ex_op *same =
+	    ex_op_exact(op->name, op->args[0], op->args[1]);
+
+	return same && !s->name.schema && !ex_extension_of_op(same) &&
+	       !sql_precedes_catalog(s->env, op->schema) &&
+	       !sql_operator_precedes(s->env, op, same);
 }
 
 static void
@@ -90,7 +102,7 @@ add_schema(struct search *s, uint32_t schema, uint32_t rank)
 
 	while ((op = cl_operator_each(
 		    s->env->catalog, schema, str_c(s->name.name), &at)))
-		if (!loses_to_implied(s, op))
+		if (!loses_to_implied(s, op) && !is_passed_over(s, op))
 			add(s, of_user(op), rank);
 }
 
@@ -144,7 +156,7 @@ rank_of(const struct search *s, const struct ex_op *op)
 
 	for (uint32_t i = 0; i < s->n_users; i++)
 		if (s->list[i].op.user && takes(&s->list[i].op, args) &&
-		    sql_operator_yields(s->env, op))
+		    sql_operator_precedes(s->env, s->list[i].op.user, op))
 			return 0;
 	return sql_member_rank(s->env, ex_extension_of_op(op), s->name.schema);
 }

@@ -150,7 +150,8 @@ visible_type(const struct sql_env *env, struct str name, bool with_temp,
 	*schema = 0;
 	for (uint32_t i = 0; !oid && i < path.n; i++) {
 		*schema = sql_schema_at(&path, i);
-		if (with_temp || *schema != CL_SCHEMA_TEMP)
+		if ((with_temp || *schema != CL_SCHEMA_TEMP) &&
+		    !sql_type_is_passed_over(env, *schema, name))
 			oid = type_or_array(env, *schema, name);
 		/* sql_system_row_find finds it after the whole path. */
 		if (oid && *schema == SQL_SCHEMA_CATALOG &&

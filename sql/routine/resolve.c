@@ -22,6 +22,9 @@ struct search {
 	bool procedure;
 	struct sql_match *matches;
 	uint32_t n_matches, cap;
+	/* The id of a built-in. Unless it is 0, the routines that the search
+	 * path has after it count only if they precede it. */
+	uint32_t only_before;
 };
 
 /* ---- messages ---- */
@@ -206,17 +209,25 @@ add(struct search *s, const struct sql_match *m)
 	s->matches[s->n_matches++] = *m;
 }
 
+static bool
+precedes(const struct search *s, const struct cl_routine *r)
+{
+	return sql_routine_precedes(
+	    s->b->env, r, s->only_before, s->types, s->n);
+}
+
 static void
 add_routine(struct search *s, const struct cl_routine *r, uint32_t rank)
 {
 	struct sql_match m = new_match(s, r, rank);
 
-	if (!assign(s, &m))
+	if (!assign(s, &m) || (s->only_before && rank && !precedes(s, r) &&
+				  !sql_precedes_catalog(s->b->env, r->schema)))
 		return;
 	if (!rank || s->call->name.schema ||
 	    !sql_loses_to_implied(
-		s->b->env, &(struct sql_rival){
-			       r->name, r->schema, s->n, m.declared, s->given}))
+		s->b->env, &(struct sql_rival){r->name, r->schema, r->owner,
+			       s->n, m.declared, s->given}))
 		add(s, &m);
 }
 
@@ -275,15 +286,6 @@ add_routines(struct search *s)
 	return sql_require_schema(s->b->arena, env, schema);
 }
 
-/* A built-in that yields is no candidate. It gets the call only if no routine
- * takes the arguments. */
-static bool
-yields(const struct search *s, uint32_t id)
-{
-	return sql_call_yields(s->b->arena, s->b->env,
-	    str_c(s->call->name.name), id, s->types, s->n);
-}
-
 static bool
 is_of_large_objects(struct str name)
 {
@@ -291,43 +293,87 @@ is_of_large_objects(struct str name)
 	       str_eq(name, STR("loread")) || str_eq(name, STR("lowrite"));
 }
 
-/* The best built-in function or member of an extension competes with the
- * routines. */
-static void
-add_built_in(struct search *s)
+/* Describes the best built-in function or member of an extension in m. Returns
+ * its id, or 0 if none takes the arguments. */
+static uint32_t
+find_built_in(const struct search *s, struct sql_match *m)
 {
 	const struct ex_call_form form = {str_c(s->call->name.name), s->types,
 	    s->n, s->call->arg_names, s->call->variadic};
-	struct sql_match m = new_match(s, NULL, 0);
 	const char *schema = s->call->name.schema;
 	const struct sql_env *env = s->b->env;
 	struct arena *a = s->b->arena;
 	const struct ex_func *f;
 	const struct ex_agg *g;
 
+	*m = new_match(s, NULL, 0);
 	if (ex_agg_exists(form.name) && s->n <= EX_AGG_ARGS_MAX &&
-	    !sql_find_agg(a, env, schema, &form, &g) && !yields(s, g->id)) {
-		m.rank =
+	    !sql_find_agg(a, env, schema, &form, &g)) {
+		m->rank =
 		    sql_member_rank(env, ex_extension_of_name(g->name), schema);
-		memcpy(m.declared, g->args, s->n * sizeof *g->args);
-		add(s, &m);
-	} else if (!sql_find_function(a, env, schema, &form, &f) &&
-		   !yields(s, f->id)) {
-		m.rank =
-		    is_of_large_objects(form.name) &&
-			    sql_prefers_user_objects(env)
-			? INT32_MAX
-			: sql_member_rank(env, sql_extension_of(f), schema);
-		for (uint32_t i = 0; i < s->n; i++)
-			m.declared[i] = ex_func_arg(
-			    f, form.names && form.names[i]
-				   ? ex_func_arg_named(f, form.names[i])
-				   : i);
-		add(s, &m);
+		memcpy(m->declared, g->args, s->n * sizeof *g->args);
+		return g->id;
 	}
+	if (sql_find_function(a, env, schema, &form, &f))
+		return 0;
+	m->rank =
+	    is_of_large_objects(form.name) && sql_prefers_user_objects(env)
+		? INT32_MAX
+		: sql_member_rank(env, sql_extension_of(f), schema);
+	for (uint32_t i = 0; i < s->n; i++)
+		m->declared[i] =
+		    ex_func_arg(f, form.names && form.names[i]
+				       ? ex_func_arg_named(f, form.names[i])
+				       : i);
+	return f->id;
 }
 
 /* ---- choosing ---- */
+
+static enum ex_resolution
+choose(const struct search *s, const struct sql_match **best)
+{
+	struct ex_candidates list;
+	enum ex_resolution found;
+
+	ex_candidates_init(&list, s->b->arena, s->n);
+	list.casts = sql_user_casts(s->b->env);
+	for (uint32_t k = 0; k < s->n_matches; k++) {
+		uint32_t *types = ex_candidate_add(&list, &s->matches[k]);
+
+		for (uint32_t i = 0; i < s->n; i++)
+			types[i] = base_type(s, s->matches[k].declared[i]);
+	}
+	found = s->n_matches ? ex_resolve(&list, s->types) : EX_NO_MATCH;
+	*best = found == EX_RESOLVED ? list.best : NULL;
+	return found;
+}
+
+/* Chooses among the routines to which the built-in yields. Other routines have
+ * no effect on that, and compete with the built-in if these all fail. */
+static enum ex_resolution
+choose_preceding(
+    const struct search *all, uint32_t id, const struct sql_match **best)
+{
+	const struct str name = str_c(all->call->name.name);
+	struct search s = *all;
+	enum ex_resolution found;
+	bool any = false;
+
+	s.matches = NULL;
+	s.n_matches = s.cap = 0;
+	s.only_before = id;
+	if (!ex_new_name(EX_NAME_OF_ROUTINE, name, id) || add_routines(&s))
+		return EX_NO_MATCH;
+	found = choose(&s, best);
+	for (uint32_t k = 0; k < s.n_matches; k++)
+		any |= (!*best || *best == &s.matches[k]) &&
+		       precedes(&s, s.matches[k].routine);
+	return sql_call_yields(
+		   s.b->arena, s.b->env, name, id, s.types, s.n, any)
+		   ? found
+		   : EX_NO_MATCH;
+}
 
 struct err *
 sql_routine_resolve(struct sql_bind *b, const struct sql_expr *e,
@@ -335,9 +381,10 @@ sql_routine_resolve(struct sql_bind *b, const struct sql_expr *e,
     const struct sql_match **out)
 {
 	struct search s = {b, e->u.call, args, n, .procedure = procedure};
-	struct ex_candidates list;
-	const struct sql_match *best;
+	const struct sql_match *best = NULL;
+	struct sql_match built_in;
 	enum ex_resolution found;
+	uint32_t id;
 
 	*out = NULL;
 	if (n > CL_ROUTINE_ARGS_MAX)
@@ -351,19 +398,15 @@ sql_routine_resolve(struct sql_bind *b, const struct sql_expr *e,
 	TRY(add_routines(&s));
 	if (!s.n_matches)
 		return NULL;
-	add_built_in(&s);
-	ex_candidates_init(&list, b->arena, n);
-	list.casts = sql_user_casts(b->env);
-	for (uint32_t k = 0; k < s.n_matches; k++) {
-		uint32_t *types = ex_candidate_add(&list, &s.matches[k]);
-
-		for (uint32_t i = 0; i < n; i++)
-			types[i] = base_type(&s, s.matches[k].declared[i]);
+	id = find_built_in(&s, &built_in);
+	found = id ? choose_preceding(&s, id, &best) : EX_NO_MATCH;
+	if (found == EX_NO_MATCH) {
+		if (id)
+			add(&s, &built_in);
+		found = choose(&s, &best);
 	}
-	found = ex_resolve(&list, s.types);
 	if (found == EX_NO_MATCH)
 		return NULL;
-	best = list.best;
 	if (found == EX_AMBIGUOUS || best->ambiguous)
 		return not_unique(&s, e);
 	*out = best->routine ? best : NULL;

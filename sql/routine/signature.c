@@ -62,10 +62,9 @@ yields(const struct sql_env *env, struct str name, uint32_t id,
 	    env, name, id, t ? t->items : NULL, t ? t->n : 0);
 }
 
-/* Whether a built-in aggregate that does not yield has this name and, unless t
- * is NULL, these types. */
+/* Whether a built-in aggregate that does not yield has this name. */
 static bool
-has_aggregate(const struct sql_env *env, struct str name, const struct types *t)
+has_aggregate(const struct sql_env *env, struct str name)
 {
 	const struct ex_agg *g;
 
@@ -73,8 +72,7 @@ has_aggregate(const struct sql_env *env, struct str name, const struct types *t)
 		return false;
 	for (size_t at = 0; (g = ex_agg_at(at)); at++)
 		if (str_eq(str_c(g->name), name) &&
-		    (!t || same_types(t, g->args, g->n_args)) &&
-		    !yields(env, name, g->id, t))
+		    !yields(env, name, g->id, NULL))
 			return true;
 	return false;
 }
@@ -88,7 +86,7 @@ sql_built_in_holds_name(const struct sql_env *env, struct str name)
 	     (f = find_built_in(env, SQL_SCHEMA_CATALOG, name, NULL, &at));)
 		if (!yields(env, name, f->id, NULL))
 			return true;
-	return has_aggregate(env, name, NULL);
+	return has_aggregate(env, name);
 }
 
 /* ---- names ---- */
@@ -108,22 +106,51 @@ sql_routine_each(
 	return NULL;
 }
 
-/* Whether one of the first n schemas of the path has the same signature. */
+/* The id of the schema's built-in function or aggregate with this name and
+ * these types, or 0. */
+static uint32_t
+built_in_id(const struct sql_env *env, uint32_t schema, struct str name,
+    const struct types *t)
+{
+	const struct ex_func *f =
+	    find_built_in(env, schema, name, t, &(size_t){0});
+	const struct ex_agg *g;
+
+	if (f || schema != SQL_SCHEMA_CATALOG || !ex_agg_exists(name))
+		return f ? f->id : 0;
+	for (size_t at = 0; (g = ex_agg_at(at)); at++)
+		if (str_eq(str_c(g->name), name) &&
+		    same_types(t, g->args, g->n_args))
+			return g->id;
+	return 0;
+}
+
+/* Whether one of the first n schemas of the path has the same signature. After
+ * a built-in, only the routines that precede it count. */
 static bool
 is_hidden(const struct sql_env *env, const struct sql_schemas *path, uint32_t n,
-    const struct cl_routine *f)
+    const struct cl_routine *f, bool by_aggregates)
 {
 	struct types t = types_of(f, false);
+	uint32_t passed = 0;
 
 	for (uint32_t i = 0; i < n; i++) {
-		uint32_t schema = sql_schema_at(path, i);
-		const struct ex_func *g =
-		    find_built_in(env, schema, f->name, &t, &(size_t){0});
+		const uint32_t schema = sql_schema_at(path, i);
+		const uint32_t id = built_in_id(env, schema, f->name, &t);
+		const struct cl_object *same =
+		    schema == CL_SCHEMA_TEMP
+			? NULL
+			: cl_find_name(
+			      env->catalog, CL_ROUTINE, schema, f->signature);
 
-		if ((g && !yields(env, f->name, g->id, &t)) ||
-		    (schema != CL_SCHEMA_TEMP &&
-			cl_find_name(
-			    env->catalog, CL_ROUTINE, schema, f->signature)))
+		if (id && (by_aggregates || ex_func(id))) {
+			if (!sql_routine_precedes(env, f, id, t.items, t.n))
+				return true;
+			passed = id;
+		}
+		if (same &&
+		    (!passed || sql_routine_precedes(env, &same->u.routine,
+				    passed, t.items, t.n)))
 			return true;
 	}
 	return false;
@@ -138,16 +165,12 @@ sql_routine_is_visible(const struct sql_env *env, const struct cl_routine *f)
 			      : f->schema;
 	struct types t = types_of(f, false);
 
-	for (uint32_t i = 0; i < path.n; i++) {
+	for (uint32_t i = 0; i < path.n; i++)
 		if (sql_schema_at(&path, i) == schema)
-			return !is_hidden(env, &path, i, f) &&
+			return !is_hidden(env, &path, i, f, true) &&
 			       !sql_loses_to_implied(
 				   env, &(struct sql_rival){f->name, schema,
-					    t.n, t.items, t.items});
-		if (sql_schema_at(&path, i) == SQL_SCHEMA_CATALOG &&
-		    has_aggregate(env, f->name, &t))
-			break;
-	}
+					    f->owner, t.n, t.items, t.items});
 	return false;
 }
 
@@ -379,7 +402,7 @@ search_schema(struct search *s, uint32_t position)
 		return;
 	while ((f = sql_routine_each(c, schema, name, each)))
 		if (matches(s, f) &&
-		    !is_hidden(s->env, &s->path, position, f)) {
+		    !is_hidden(s->env, &s->path, position, f, false)) {
 			s->found = f;
 			s->n_found++;
 		}

@@ -121,9 +121,7 @@ add_schema(struct lookup *x, uint32_t schema)
 			if (cl_arg_is_input(&r->args[k]) && n++ < x->n)
 				c.declared[n - 1] = r->args[k].type;
 		if (n == x->n && r->form == CL_FUNCTION &&
-		    (x->name->schema || !sql_loses_to_implied(x->env,
-					    &(struct sql_rival){r->name, schema,
-						n, c.declared, c.declared})))
+		    (x->name->schema || sql_routine_is_visible(x->env, r)))
 			add(x, c);
 	}
 }

@@ -230,27 +230,33 @@ struct inside {
 	struct ex_routines routines; /* first */
 	struct ex_env ex;
 	struct sql_env env;
-	bool follows_17;
+	const struct cl_routine *routine;
 };
+
+static const struct cl_routine *
+running_inside(const struct ex_routines *self, void *arg)
+{
+	(void)arg;
+	return ((const struct inside *)self)->routine;
+}
 
 static bool
 follows_17_inside(const struct ex_routines *self, void *arg)
 {
-	(void)arg;
-	return ((const struct inside *)self)->follows_17;
+	return sql_routine_follows_17(running_inside(self, arg));
 }
 
-/* The function's text keeps the rules of its version (bind/version.h). */
+/* The function's text keeps the rules of its version (bind/version.h), and its
+ * names (bind/new_names.h). */
 static const struct sql_env *
 env_inside(const struct sql_exec *x, const struct cl_routine *r)
 {
 	struct inside *in = NEW(x->arena, struct inside);
 
-	*in = (struct inside){.ex = *x->env->ex,
-	    .env = *x->env,
-	    .follows_17 = sql_routine_follows_17(r)};
+	*in = (struct inside){.ex = *x->env->ex, .env = *x->env, .routine = r};
 	if (in->ex.routines)
 		in->routines = *in->ex.routines;
+	in->routines.running = running_inside;
 	in->routines.follows_17 = follows_17_inside;
 	in->ex.routines = &in->routines;
 	in->env.ex = &in->ex;

@@ -1,10 +1,13 @@
 /* ALTER ROLE ... SET and ALTER DATABASE ... SET, and their RESET. */
 #include "expr/name_settings.h"
+#include "expr/new_names.h"
+#include "expr/upgrade/reach.h"
 #include "gateway/commands/access/role_commands.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/system.h"
 
 static struct err *
 find_role(struct gw_portal *p, const struct sql_alter_set *x, uint32_t *id)
@@ -79,6 +82,24 @@ check_database_wide(
 	return NULL;
 }
 
+static void
+warn_of_stored_results(struct gw_portal *p, uint32_t database)
+{
+	const struct cl_catalog *c = p->env.catalog;
+	const struct ex_reach *reach = ex_reach_of_rivals(p->arena, c, false);
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_TABLE, &at));)
+		if (!o->unnamed && o->u.table.database == database &&
+		    ex_reach_results(reach, o->id))
+			gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+			    "table \"%.*s.%.*s\" may store results of a "
+			    "function "
+			    "whose meaning changes; run REINDEX (VERIFY) on it",
+			    STR_FMT(sql_schema_name(c, o->u.table.schema)),
+			    STR_FMT(o->u.table.name));
+}
+
 static struct err *
 set_overridable(
     struct gw_portal *p, struct gw_defaults_key key, const char *value)
@@ -86,6 +107,9 @@ set_overridable(
 	TRY(check_database_wide(p, key, EX_OVERRIDABLE_NAMES));
 	TRY(gw_need_level(p->stmt.worker, p->arena,
 	    CL_FEATURE_OVERRIDABLE_NAMES, EX_OVERRIDABLE_NAMES));
+	if (!str_eq(ex_overridable_names(p->env.catalog, key.database),
+		str_c(value ? value : "")))
+		warn_of_stored_results(p, key.database);
 	return gw_ddl_set_default(
 	    &p->stmt, p->arena, key, EX_OVERRIDABLE_NAMES, value);
 }

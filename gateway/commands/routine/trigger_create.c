@@ -286,8 +286,8 @@ find_function(struct creating *x)
 		TRY(sql_require_schema(x->a, &x->env, schema));
 		f = without_inputs(c, schema, n->name);
 	}
-	if (rank &&
-	    sql_function_yields(&x->env, str_c(n->name), built_in, NULL, 0))
+	if (rank && sql_function_yields(&x->env, str_c(n->name), built_in,
+			(const uint32_t[1]){0}, 0))
 		rank = UINT32_MAX;
 	for (uint32_t i = 0; !schema && !f && i < x->env.n_path; i++)
 		if (x->env.path[i] != CL_SCHEMA_TEMP &&

@@ -34,7 +34,8 @@ has_type(const struct sql_env *env, uint32_t schema, struct str name)
 	if (schema == SQL_SCHEMA_CATALOG)
 		return t && str_eq(str_c(t->name), name) &&
 		       !sql_type_yields(env, name);
-	return sql_type_in_schema(env->catalog, schema, name) != 0;
+	return sql_type_in_schema(env->catalog, schema, name) != 0 &&
+	       !sql_type_is_passed_over(env, schema, name);
 }
 
 /* Whether the path reaches `schema` before another schema that has the name. */
@@ -113,7 +114,8 @@ BODY(type_is_visible)
 				     gw_system_visible(&call.env, name));
 	else
 		ex_set_bool(
-		    out, comes_first(&call.env, schema, name, has_type));
+		    out, !sql_type_is_passed_over(&call.env, schema, name) &&
+			     comes_first(&call.env, schema, name, has_type));
 	return NULL;
 }
 

@@ -33,16 +33,44 @@ SET search_path = public, pg_catalog;
 :names, 'hashint8(bigint)'::regprocedure::oid = 949, 949::regprocedure, pg_function_is_visible(949);
 RESET search_path;
 
--- A superuser's objects come first for every role, while no other role's compete.
+-- A superuser's objects come first for every role, whatever other roles create.
 CREATE TYPE polygon AS (corners int);
 CREATE FUNCTION hashint2(numeric) RETURNS int RETURN 46;
 CREATE OPERATOR - (FUNCTION = public.slope, LEFTARG = point, RIGHTARG = point);
 SET ROLE new_names_a;
 SELECT '(3)'::polygon, hashint2(1::int2), point(1, 1) - point(1, 1);
 CREATE FUNCTION hashint2(int2) RETURNS int RETURN 47;
-SELECT hashint2(1::int2);
+CREATE SCHEMA earlier;
+CREATE DOMAIN earlier.polygon AS text;
+CREATE FUNCTION earlier.hashint2(numeric) RETURNS int RETURN 48;
+CREATE FUNCTION earlier.hashint8(bigint) RETURNS int RETURN 49;
+CREATE OPERATOR earlier.- (FUNCTION = point_eq, LEFTARG = point, RIGHTARG = point);
 RESET ROLE;
+CREATE FUNCTION hashoid(oid) RETURNS int RETURN 50;
+CREATE FUNCTION hashint8(text) RETURNS int RETURN 51;
+SET ROLE new_names_a;
+CREATE FUNCTION earlier.hashoid(oid) RETURNS int RETURN 52;
+SET search_path = earlier, public;
+CREATE VIEW first_of_all AS SELECT '(3)'::polygon AS p, hashint2(1::int2), point(1, 1) - point(1, 1) AS d, hashint8(1), hashoid(1);
+SELECT *, (p).corners, hashint2(1::int2), hashint8(1), hashoid(1) FROM first_of_all;
+SELECT 'hashoid(oid)'::regprocedure = 'public.hashoid(oid)'::regprocedure, 'earlier.hashoid(oid)'::regprocedure,
+    'earlier.polygon'::regtype, pg_type_is_visible('earlier.polygon'::regtype), pg_type_is_visible('public.polygon'::regtype);
+RESET search_path;
+RESET ROLE;
+SET client_min_messages = warning;
+DROP SCHEMA earlier CASCADE;
+RESET client_min_messages;
 DROP TYPE polygon;
+
+-- A change of the list names the tables whose stored results it can affect.
+CREATE FUNCTION hashed(bigint) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN hashint8($1); END';
+CREATE TABLE indexed (k bigint);
+CREATE INDEX ON indexed (hashed(k));
+\set VERBOSITY terse
+ALTER DATABASE :"DBNAME" SET skaidb.overridable_names = 'hashint8';
+\set VERBOSITY sqlstate
+DROP TABLE indexed;
+ALTER DATABASE :"DBNAME" RESET skaidb.overridable_names;
 
 -- Only a superuser can leave those names to the objects of a database.
 SET ROLE new_names_a;
@@ -93,7 +121,7 @@ ALTER DATABASE :"DBNAME" RESET skaidb.overridable_names;
 TABLE own;
 SELECT hashint8(1), '(1,1),(0,0)'::box;
 
--- A built-in that version 15 lacks is found after the path, also by DDL.
+-- A built-in that version 15 lacks is found after the path, also by DDL. Older ones, such as time_bucket, come first.
 SELECT 'uuidv4'::regproc, 'uuidv7()'::regprocedure;
 SET ROLE new_names_a;
 CREATE FUNCTION uuidv7() RETURNS int RETURN 7;
@@ -117,7 +145,7 @@ ALTER FUNCTION uuidv7() STABLE;
 SELECT obj_description(oid), provolatile, has_function_privilege('new_names_b', 'uuidv7()', 'EXECUTE')
 FROM pg_proc WHERE oid = 'public.uuidv7'::regproc;
 DROP VIEW newer;
-DROP FUNCTION uuidv7(), time_bucket(interval, timestamp), rate;
+DROP FUNCTION uuidv7(), public.time_bucket(interval, timestamp), public.rate;
 DROP FUNCTION uuidv7();
 
 -- A name that skaidb does not implement hides nothing.

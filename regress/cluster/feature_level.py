@@ -151,6 +151,20 @@ def routines_of_an_earlier_level_keep_the_meaning_of_their_names():
         equal(cluster.query("select hashint4(1)"), [(1,)])
 
 
+@claim
+def routines_of_level_9_keep_calling_the_functions_of_other_roles():
+    with Cluster(2, 1, level=9) as cluster:
+        cluster.query(MAKER)
+        cluster.query(SHIMS)
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        cluster.wait_works()
+        for level in 10, 12:
+            raise_level(cluster, level)
+            equal(cluster.query("select h(1)"), [(1,)], level)
+
+
 STAYS = """create extension btree_gist;
     create table stay (id int generated always as identity, room int, nights int4range,
         exclude using gist (room with =, nights with &&)) partition by list (room);

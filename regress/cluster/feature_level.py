@@ -445,7 +445,7 @@ LOOKUPS = ("indexed where indirect(t) = 10", "partial where number(t) > 0 and t 
 INVALID = """select indexrelid::regclass::text from pg_index where not indisvalid
     union select conname from pg_constraint where not convalidated order by 1"""
 NAMED = """select distinct split_part(objects, '.', 2) from skaidb.events
-    where command = 'UPGRADE' order by 1"""
+    where command = 'UPGRADE' and objects <> 'cluster' order by 1"""
 LEFT_INVALID = ["checked_t_check", "clash_number_idx", "word_check"]
 
 

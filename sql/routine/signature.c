@@ -62,7 +62,9 @@ yields(const struct sql_env *env, struct str name, uint32_t id,
 	    env, name, id, t ? t->items : NULL, t ? t->n : 0);
 }
 
-/* Whether a built-in aggregate that does not yield has this name. */
+/* Whether an aggregate of PostgreSQL that does not yield has this name. Those
+ * of skaidb, such as first, have higher ids, and do not affect printed names.
+ */
 static bool
 has_aggregate(const struct sql_env *env, struct str name)
 {
@@ -71,7 +73,7 @@ has_aggregate(const struct sql_env *env, struct str name)
 	if (!ex_agg_exists(name))
 		return false;
 	for (size_t at = 0; (g = ex_agg_at(at)); at++)
-		if (str_eq(str_c(g->name), name) &&
+		if (str_eq(str_c(g->name), name) && g->id < CL_ID_FIRST &&
 		    !yields(env, name, g->id, NULL))
 			return true;
 	return false;

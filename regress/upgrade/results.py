@@ -116,6 +116,8 @@ def keep_results(c: Cluster, folder: str) -> None:
         wait_for(c.works, 60, "the cluster serves")
         check_indexes(c, values)
     c.raise_level()
+    check_indexes(c, values)
+    c.query("alter database postgres set skaidb.compatibility_level = 'current'")
     check_predicates(c)
     check_indexes(c, values)
     define_functions(c)

@@ -199,7 +199,7 @@ struct cl_role {
 	uint32_t n_member_of;
 	const struct cl_membership *member_of; /* by role, then grantor */
 	struct str default_acl; /* ALTER DEFAULT PRIVILEGES; cluster/acl.h */
-	struct str kept_names;  /* unused; levels 10 and 11 stored it */
+	struct str kept_names;  /* of levels 10 and 11, for their routines */
 };
 
 struct cl_database {

@@ -119,8 +119,11 @@ def prepare(args: argparse.Namespace) -> tuple[float, float]:
     """Installs packages, and makes the build that most tests use. Returns its cost."""
     variant = os.environ["SKAIDB_VARIANT"]
     targets = ["all", SIMULATOR] if "sim" in args.tier else ["all"]
+    # The manual's examples in the cluster tier use promtool.
+    needs_operations = "operations" in args.tier or (
+        args.depth != "quick" and "cluster" in args.tier)
     run_or_exit("contrib/deps", "build", "test", "clients",
-                *{"operations"}.intersection(args.tier))
+                *["operations"] * needs_operations)
     cost = run_or_exit("contrib/build", variant, *targets)
     os.environ["SKAIDB_BUILT"] = " ".join(f"{variant}/{x}" for x in targets)
     # Debian's psql in /usr/bin is a Perl wrapper, which costs more than most queries.

@@ -217,6 +217,7 @@ def a_database_from_level_10_keeps_its_order():
             page = "explain select w from town where w > 'S' order by w limit 1"
             check("Sort" not in str(database("set enable_sort = off", page)), name)
 
+        admin("alter system set skaidb.compatibility_level = 'current'")
         new = admin.fresh("new")
         restore = "restore table old.public.{0} from '%s' as public.{0}" % folder
         for name in "town", "year", "plain", "own":

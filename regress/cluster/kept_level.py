@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A raise of the feature level changes nothing for programs, until the operator asks."""
+"""A raise of the feature level changes nothing for programs by default."""
 import tempfile
 from contextlib import closing
 
@@ -76,7 +76,8 @@ def a_single_node_keeps_the_level_and_logs_that():
                             "where command = 'UPGRADE'"),
               [(f"existing databases keep {SETTING} 9 by default",)])
         equal(cluster.query("select number('1_0')"), [(-1,)])
-        equal(cluster.query(f"set {SETTING} = 'current'; select number('1_0')"), [(10,)])
+        equal(cluster.query(f"set {SETTING} = 'current'; select number('1_0')"),
+              [(10,)])
 
 
 @claim

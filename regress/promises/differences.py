@@ -50,8 +50,9 @@ def compare(want, got, accepted, numbers=None):
     """Returns the lines of a report, which is empty if the test passes. `numbers` are
     those of the wanted lines in the release's file."""
     report, unused = [], list(accepted)
-    numbers = numbers or range(1, len(want) + 1)
-    for start, difference in between(want, got, [*numbers, max(numbers, default=0) + 1]):
+    numbers = list(numbers or range(1, len(want) + 1))
+    numbers.append(max(numbers, default=0) + 1)
+    for start, difference in between(want, got, numbers):
         match = next((x for x in unused if covers(x, difference)), None)
         if match:
             unused.remove(match)

@@ -378,6 +378,7 @@ def a_witness_serves_reads_and_an_old_level_is_raised():
         p.sql(p.take("FEATURE LEVEL") + "create function one() returns int return 1;")
         equal([row for row in p.sql(p.take("'UPGRADE'")) if "| cluster |" not in row],
               [], "objects that were converted")
+        p.sql("create role billing;\ncreate database shop;\n" + p.take("ALTER ROLE"))
         for words in "CREATE TABLE", "CLUSTER SET (", "ALTER TABLE orders", "split(":
             p.sql(p.take(words))
         equal(p.sql("select name from skaidb.shards where sharding = 'range';"),

@@ -16,7 +16,8 @@ enum ex_name_kind {
 
 #define EX_IMPLIED_ARGS_MAX 2
 
-/* In the options of a routine from before CL_FEATURE_OVERRIDABLE_NAMES. */
+/* In the options of a routine that was created before
+ * CL_FEATURE_OVERRIDABLE_NAMES, or at compatibility level 11. */
 #define EX_ROUTINE_FORMER_NAMES "former_names"
 
 struct ex_new_name {

@@ -6,7 +6,9 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/needs.h"
 #include "cluster/roles.h"
+#include "expr/extension/extension.h"
 #include "expr/new_names.h"
+#include "expr/op.h"
 #include "expr/upgrade/compat.h"
 #include "expr/user_type.h"
 
@@ -123,6 +125,19 @@ word_key(struct ex_reach *g, uint32_t database, struct str word)
 	return buf_view(&g->key);
 }
 
+/* A duplicate of an extension's function needs no such test: where it does not
+ * replace the member, the call fails. */
+static bool
+duplicates_operator(const struct cl_object *o)
+{
+	const struct ex_op *same =
+	    o->kind == CL_OPERATOR
+		? ex_op_exact(o->u.op.name, o->u.op.args[0], o->u.op.args[1])
+		: NULL;
+
+	return same && ex_extension_of_op(same);
+}
+
 /* An operator or cast has the empty word, which every body uses. */
 static void
 add_name(struct ex_reach *g, const struct cl_object *o, struct str name)
@@ -134,7 +149,8 @@ add_name(struct ex_reach *g, const struct cl_object *o, struct str name)
 
 	add_edge(g, word, vertex_of(g, o->id, 0));
 	if (g->subject < FORMER_RIVALS || o->kind == CL_CAST ||
-	    !ex_contested_name(o, 0, UINT32_MAX).len)
+	    !(ex_contested_name(o, 0, UINT32_MAX).len ||
+		(g->subject == FORMER_RIVALS && duplicates_operator(o))))
 		return;
 	owner = cl_object_owner(g->catalog, o);
 	if (!cl_role_is_superuser(g->catalog, owner))

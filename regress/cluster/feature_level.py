@@ -67,7 +67,9 @@ def a_database_keeps_the_names_that_its_objects_had_before_the_built_ins():
               Cluster(nodes, 1, level=11) as cluster):
             cluster.query(MAKER)
             cluster.query(TAKES_NAMES)
-            equal(cluster.query(call), wanted)
+            equal(cluster.query("set role maker; " + call), wanted)
+            # Before the raise, no other role runs these functions by accident.
+            equal(cluster.query("select text('<a/>'::xml)"), [("<a/>",)])
             cluster.query(f"backup to '{to}/b'")
             cluster.stop()
             cluster.settings = {}
@@ -107,8 +109,11 @@ def without_kept_names_only_the_objects_of_superusers_keep_theirs():
         cluster.start()
         cluster.wait_works()
         raise_level(cluster, 12)
-        equal(cluster.query("set role maker; select hashint4(1), text('<a/>'::xml)"),
-              [(7, "<a/>")])
+        call = "select hashint4(1), text('<a/>'::xml)"
+        equal(cluster.query(call), [(7, "<a/>")])
+        equal(cluster.query("set role maker; " + call), [(7, "<a/>")])
+        equal(cluster.query("set skaidb.compatibility_level = 11; set role maker; " +
+                            call), [(7, "mine")])
 
 
 SHIMS = """create role other; grant create on schema public to other; set role other;
@@ -127,8 +132,8 @@ SHIMS = """create role other; grant create on schema public to other; set role o
 
 @claim
 def routines_of_an_earlier_level_keep_the_meaning_of_their_names():
-    def is_unchanged():
-        for role in "maker", "other", "postgres":
+    def is_unchanged(roles=("maker", "other", "postgres")):
+        for role in roles:
             equal(cluster.query(f"""set role {role};
                 select h(1), to_hash(1), week('2024-05-17') <> '2024-05-17'"""),
                   [(-1905060026, 1, True)], role)
@@ -138,7 +143,7 @@ def routines_of_an_earlier_level_keep_the_meaning_of_their_names():
     with Cluster(2, 1, level=11) as cluster:
         cluster.query(MAKER)
         cluster.query(SHIMS)
-        is_unchanged()
+        is_unchanged(["maker", "postgres"])
         cluster.stop()
         cluster.settings = {}
         cluster.start()
@@ -163,6 +168,33 @@ def routines_of_level_9_keep_calling_the_functions_of_other_roles():
         for level in 10, 12:
             raise_level(cluster, level)
             equal(cluster.query("select h(1)"), [(1,)], level)
+
+
+@claim
+def an_index_on_the_writers_own_function_is_right_before_and_after_the_raise():
+    def is_right():
+        lookup = "select k from u where h(k) = h(7)"
+        equal(cluster.query("set role maker; " + lookup), [(7,)])
+        check("u_h_idx" in str(cluster.query("explain " + lookup)), "the index is used")
+        e = cluster.refusal("set role maker; insert into u values (7)")
+        equal(e and e.pgcode, "23505")
+
+    with Cluster(2, 1, level=11) as cluster:
+        cluster.query(MAKER)
+        cluster.query("""create function h(int) returns int immutable language plpgsql
+            as 'begin return hashint4($1); end';
+            set role maker;
+            create function hashint4(int) returns int immutable return $1;
+            create table u (k int); create unique index on u (h(k));
+            insert into u select generate_series(1, 500)""")
+        is_right()
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        cluster.wait_works()
+        is_right()
+        raise_level(cluster, 12)
+        is_right()
 
 
 STAYS = """create extension btree_gist;

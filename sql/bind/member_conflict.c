@@ -7,6 +7,7 @@
 #include "expr/op.h"
 #include "expr/register.h"
 #include "sql/bind/extension.h"
+#include "sql/bind/new_names.h"
 #include "sql/bind/user_type.h"
 
 /* Whether the inputs of r are the first `least` to `most` of these types. */
@@ -163,5 +164,6 @@ sql_routine_replaces_member(
 {
 	const struct cl_object o = {.kind = CL_ROUTINE, .u.routine = *r};
 
-	return duplicates_installed(env->catalog, &o);
+	return sql_counts_as_own(env, r->owner) &&
+	       duplicates_installed(env->catalog, &o);
 }

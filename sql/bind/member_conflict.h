@@ -17,7 +17,7 @@ struct err *sql_extension_fits(struct arena *a, const struct cl_catalog *c,
     struct str extension, uint32_t schema);
 
 /* Whether the routine is such a duplicate. Earlier releases accepted them, so
- * one stands in for the member, for every role. */
+ * one stands in for the member where sql_counts_as_own says so. */
 bool sql_routine_replaces_member(
     const struct sql_env *env, const struct cl_routine *r);
 

@@ -7,6 +7,7 @@
 #include "expr/op.h"
 #include "expr/routines.h"
 #include "expr/upgrade/convert.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/routine/call.h"
@@ -18,12 +19,19 @@ sql_prefers_user_objects(const struct sql_env *env)
 	return ex_setting_is(env->ex, EX_PREFER_USER_OBJECTS, "on");
 }
 
-/* Gateways of earlier releases do not ask for the version. */
+/* Until then, gateways of 0.5.0 may write the same indexes, and no table has
+ * been verified. So the rule of that release holds. */
+static bool
+awaits_raise(const struct cl_catalog *c)
+{
+	return ex_converted_level(c) < CL_FEATURE_OVERRIDABLE_NAMES;
+}
+
 static bool
 version_lacks(const struct sql_env *env, const struct ex_new_name *x)
 {
 	return x->postgres > (env->postgres_17 ? 17u : 15u) &&
-	       ex_converted_level(env->catalog) >= CL_FEATURE_OVERRIDABLE_NAMES;
+	       !awaits_raise(env->catalog);
 }
 
 /* Whether a program from before the built-in could have these arguments. */
@@ -57,6 +65,34 @@ routine_of(const struct sql_env *env)
 		   : NULL;
 }
 
+/* A definition that is being stored is still the session's text. */
+static bool
+is_text_for_release_11(const struct sql_env *env)
+{
+	struct sql_env of_session = *env;
+	struct arena *a = arena_new(NULL, "setting");
+	bool older;
+
+	if (env->stored && env->stored->recording)
+		of_session.stored = NULL;
+	older = sql_written_for(a, &of_session, SQL_RELEASE_11);
+	arena_free(a);
+	return older;
+}
+
+bool
+sql_counts_as_own(const struct sql_env *env, uint32_t owner)
+{
+	const struct cl_catalog *c = env->catalog;
+	const struct cl_routine *in = routine_of(env);
+
+	if (cl_role_is_superuser(c, owner) || sql_prefers_user_objects(env) ||
+	    (in && in->owner == owner && ex_has_former_names(c, in)))
+		return true;
+	return cl_role_is_member(c, owner, env->role) &&
+	       (awaits_raise(c) || (!in && is_text_for_release_11(env)));
+}
+
 /* The rule, for an object of this owner. x may be NULL. */
 static bool
 precedes(const struct sql_env *env, const struct ex_new_name *x,
@@ -69,13 +105,12 @@ precedes(const struct sql_env *env, const struct ex_new_name *x,
 		return false;
 	if (!could_predate(x, types, n))
 		return version_lacks(env, x);
-	if (cl_role_is_superuser(c, owner) || sql_prefers_user_objects(env))
+	if (sql_counts_as_own(env, owner))
 		return true;
 	in = routine_of(env);
-	if (in && x->level <= CL_FEATURE_OVERRIDABLE_NAMES &&
-	    ex_has_former_names(c, in))
-		return owner == in->owner ||
-		       ex_role_had_name(c, owner, x, name);
+	if (x->level <= CL_FEATURE_OVERRIDABLE_NAMES &&
+	    (in ? ex_has_former_names(c, in) : awaits_raise(c)))
+		return ex_role_had_name(c, owner, x, name);
 	return version_lacks(env, x) ||
 	       ex_is_overridable(c, env->database, x, name);
 }

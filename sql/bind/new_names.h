@@ -9,7 +9,8 @@
  *
  * The answer does not depend on other objects, on the current role, or on a
  * parameter that an ordinary role can set. So a text has one meaning under one
- * search path, and a caller cannot change what another role's code finds. */
+ * search path, and a caller cannot change what another role's code finds.
+ * Only programs of 0.5.0 are exempt: see sql_counts_as_own. */
 #ifndef SQL_BIND_NEW_NAMES_H
 #define SQL_BIND_NEW_NAMES_H
 
@@ -18,6 +19,12 @@
 
 struct ex_op;
 
+/* Whether this owner's objects precede under any contested name. Those of a
+ * superuser do, and in a routine of an earlier release those of its owner. The
+ * current role's do before the raise to level 12, and afterwards outside
+ * routines at compatibility level 11. No role thereby runs code that it does
+ * not trust. */
+bool sql_counts_as_own(const struct sql_env *env, uint32_t owner);
 /* Whether r precedes the built-in function or aggregate `id` of its name, which
  * may belong to an extension. `types` are those of the n arguments. With a type
  * that is as new as the function, they cannot come from an older program. */

@@ -89,7 +89,11 @@ is_passed_over(const struct search *s, const struct cl_operator *op)
 	const struct ex_op *same =
 	    ex_op_exact(op->name, op->args[0], op->args[1]);
 
-	return same && !s->name.schema && !ex_extension_of_op(same) &&
+	if (same && ex_extension_of_op(same))
+		return sql_member_schema(s->env, ex_extension_of_op(same)) ==
+			   op->schema &&
+		       !sql_counts_as_own(s->env, op->owner);
+	return same && !s->name.schema &&
 	       !sql_precedes_catalog(s->env, op->schema) &&
 	       !sql_operator_precedes(s->env, op, same);
 }

@@ -177,10 +177,10 @@ decide_store(struct gw_change *ch, void *arg)
 		: sql_follows_17(&env))
 		f->options = cl_options_set(
 		    ch->arena, f->options, STR(SQL_ROUTINE_17), STR("1"));
-	if (old &&
-	    gw_level(x->p->stmt.worker) >= CL_FEATURE_OVERRIDABLE_NAMES &&
+	if (gw_level(x->p->stmt.worker) >= CL_FEATURE_OVERRIDABLE_NAMES &&
 	    !f->standard_body && f->form != CL_AGGREGATE &&
-	    ex_has_former_names(ch->catalog, &old->u.routine))
+	    (old ? ex_has_former_names(ch->catalog, &old->u.routine)
+		 : sql_written_for(ch->own, &env, SQL_RELEASE_11)))
 		f->options = cl_options_set(ch->arena, f->options,
 		    STR(EX_ROUTINE_FORMER_NAMES), STR("1"));
 	o.id = f->id = old ? old->id : cl_ddl_ids_in(ch->ddl, f->schema, 1);

@@ -293,6 +293,10 @@ find_function(struct creating *x)
 		if (x->env.path[i] != CL_SCHEMA_TEMP &&
 		    (!rank || i + 2 <= rank))
 			f = without_inputs(c, x->env.path[i], n->name);
+	if (f && rank && extension &&
+	    f->schema == sql_member_schema(&x->env, extension) &&
+	    !sql_counts_as_own(&x->env, f->owner))
+		f = NULL;
 	if (!f && rank && !extension) {
 		x->trigger.routine = built_in;
 		return NULL;

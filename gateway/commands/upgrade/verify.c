@@ -2,8 +2,9 @@
  *
  * A function may also depend on the session's settings, and hide that in its
  * exception handler. So a difference counts as outdated only if the rules of
- * the former level explain it. Any other is reported and repairs nothing, and
- * queries do without the indexes and the pruning that are in doubt. */
+ * the former level explain it, or can by a name's meaning. Any other is
+ * reported and repairs nothing, and queries do without the indexes and the
+ * pruning that are in doubt. */
 #include "gateway/commands/upgrade/upgrade.h"
 
 #include "base/log.h"
@@ -50,7 +51,8 @@ struct probe {
 	struct sql_computed *indexes[N_RULES];
 
 	bool outdated, unexplained;
-	bool differs; /* a row has another result, rather than an error */
+	bool by_names; /* see blame_names */
+	bool differs;  /* a row has another result, rather than an error */
 	struct map *violated; /* the names of constraints */
 	struct probe *next;
 };
@@ -310,6 +312,9 @@ scan_ev(void *arg)
 static const char *
 finding(struct arena *a, const struct probe *k)
 {
+	if (k->by_names)
+		return arena_printf(a,
+		    "%s has keys that depended on the writing role", k->what);
 	if (k->outdated)
 		return arena_printf(a,
 		    "%s has rows that fit only feature level %u", k->what,
@@ -516,6 +521,27 @@ try_writer_settings(struct verification *v)
 	return NULL;
 }
 
+/* Before level 12, the writing role decided what a contested name meant. If no
+ * settings explain an index that uses such a name, the name is taken for the
+ * cause. The index is then rebuilt, because in doubt it accepts duplicates. */
+static void
+blame_names(struct verification *v)
+{
+	struct gw_portal *p = v->portal;
+	const struct ex_reach *rivals =
+	    ex_reach_of_rivals(p->arena, p->env.catalog, true);
+
+	if (!(ex_reach_results(rivals, v->table->id) & CL_RESULT_INDEXES))
+		return;
+	for (struct probe *k = v->probes; k; k = k->next)
+		if (k->index && k->unexplained && k->differs) {
+			k->outdated = k->by_names = true;
+			k->unexplained = false;
+		}
+	gw_settings_reset_built_in(gw_session_settings(p->session));
+	gw_session_settings_changed(p->session);
+}
+
 struct err *
 gw_upgrade_verify(struct gw_portal *p, const struct cl_table *t)
 {
@@ -545,6 +571,8 @@ gw_upgrade_verify(struct gw_portal *p, const struct cl_table *t)
 			TRY(scan_leaves(&all[i]));
 		if (gw_session_upgrades(p->session) && is_in_doubt(&all[i]))
 			TRY(try_writer_settings(&all[i]));
+		if (gw_session_upgrades(p->session) && is_in_doubt(&all[i]))
+			blame_names(&all[i]);
 	}
 	for (uint32_t i = 0; i < n; i++)
 		if (all[i].results)

@@ -33,6 +33,31 @@ SET search_path = public, pg_catalog;
 :names, 'hashint8(bigint)'::regprocedure::oid = 949, 949::regprocedure, pg_function_is_visible(949);
 RESET search_path;
 
+-- A program of 0.5.0 finds its own objects, and so do the views and routines that it creates.
+SET skaidb.compatibility_level = 11;
+SET ROLE new_names_a;
+:names;
+CREATE VIEW for_11 AS :names;
+CREATE FUNCTION hash_for_11() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN hashint8(1); END';
+CREATE TABLE column_for_11 (c circle);
+PREPARE own_hash AS SELECT hashint8(1), hash_for_11();
+EXECUTE own_hash;
+SET ROLE new_names_b;
+EXECUTE own_hash;
+-- The caller's objects and level mean nothing to another role's routine.
+RESET ROLE;
+CREATE FUNCTION hash_of_other() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN hashint8(1); END';
+SET ROLE new_names_a;
+SELECT hash_of_other();
+RESET skaidb.compatibility_level;
+EXECUTE own_hash;
+TABLE for_11;
+INSERT INTO column_for_11 VALUES ('no circle');
+RESET ROLE;
+DROP VIEW for_11;
+DROP TABLE column_for_11;
+DROP FUNCTION hash_for_11, hash_of_other;
+
 -- A superuser's objects come first for every role, whatever other roles create.
 CREATE TYPE polygon AS (corners int);
 CREATE FUNCTION hashint2(numeric) RETURNS int RETURN 46;
@@ -174,7 +199,18 @@ SET ROLE new_names_b;
 SELECT 1::xml, lo_get(0), soundex('a');
 RESET ROLE;
 RESET skaidb.prefer_user_objects;
-SELECT '<a/>'::xml, soundex('a');
+SELECT '<a/>'::xml;
+-- Without it, no other role runs an ordinary role's duplicate of an extension's member.
+SELECT soundex('a');
+SET skaidb.compatibility_level = 11;
+SELECT soundex('a');
+SET ROLE new_names_a;
+SELECT soundex('a');
+RESET skaidb.compatibility_level;
+SELECT soundex('a');
+DROP FUNCTION soundex(text);
+SELECT soundex('a');
+RESET ROLE;
 ALTER DATABASE :"DBNAME" OWNER TO postgres;
 SET client_min_messages = warning;
 DROP OWNED BY new_names_a CASCADE;

@@ -10,7 +10,7 @@
 #include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/conflicts.h"
 #include "gateway/kv/early_rows.h"
-#include "gateway/kv/forward.h"
+#include "gateway/kv/key_share.h"
 #include "gateway/kv/parallel.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/retained.h"
@@ -968,48 +968,13 @@ compare_with_snapshot(const struct get *g)
 	return NULL;
 }
 
-bool
-gw_source_locks_only_key(
-    const struct gw_stmt *s, const struct sql_get_req *what)
-{
-	const struct cl_index *x;
-	size_t at = 0;
-
-	if (what->lock.strength != SQL_ROW_KEY_SHARE || !what->lock.relies ||
-	    !what->in_snapshot || !gw_has_level(s, CL_FEATURE_PARENT_KEY_LOCKS))
-		return false;
-	while ((x = cl_index_each(s->catalog, what->table->id, &at)))
-		if (x->unique)
-			return false;
-	return true;
-}
-
-/* An update that kept the key does not concern FOR KEY SHARE, which returns the
- * row of the snapshot. */
 static struct err *
 ignore_updates(const struct get *g)
 {
-	const struct gw_snapshot *snap = g->src->stmt->snapshot;
-	struct sql_get_req then = *g->what;
-
-	then.lock.strength = SQL_ROW_FREE;
-	for (size_t i = 0; snap && snap->kept.stamp && i < g->n; i++) {
-		struct sql_row_trace trace = {
-		    .table = then.table, .key = g->keys[i], .occupied = true};
-		struct sql_row old = {.stamp = 0};
-		bool found;
-
-		if (!g->found[i] || g->rows[i].stamp <= snap->kept.stamp)
-			continue;
-		TRY(gw_source_get(&g->src->base, g->arena, &then, &g->keys[i],
-		    1, &old, &found));
-		if (!found)
-			continue;
-		trace.stamp = old.stamp;
-		TRY(gw_forward_trace(&g->src->base, g->arena, &trace, 1));
-		if (trace.fate == SQL_FATE_STAYED)
-			g->rows[i] = old;
-	}
+	for (size_t i = 0; i < g->n; i++)
+		if (g->found[i])
+			TRY(gw_key_share_rewind(&g->src->base, g->arena,
+			    g->what, g->keys[i], &g->rows[i]));
 	return NULL;
 }
 
@@ -1093,7 +1058,7 @@ gw_source_get(struct sql_source *s, struct arena *a,
 	TRY(g.locks && waits ? get_locking(&g) : get_all(&g));
 	if (g.locks)
 		mark_newer(&g);
-	if (g.locks && gw_source_locks_only_key(src->stmt, what))
+	if (g.locks && gw_key_share_applies(src->stmt, what))
 		TRY(ignore_updates(&g));
 	return must_compare(&g) ? compare_with_snapshot(&g) : NULL;
 }

@@ -118,9 +118,4 @@ struct err *gw_source_occupants(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, const struct str *keys, const cl_stamp *since,
     size_t n, struct sql_row *rows);
 
-/* Whether the request is FOR KEY SHARE on a table without unique indexes. It
- * then relies only on the presence of the primary key. */
-bool gw_source_locks_only_key(
-    const struct gw_stmt *s, const struct sql_get_req *what);
-
 #endif

@@ -165,14 +165,26 @@ part_locks(const struct gw_stmt *s, struct gw_commit_part *p,
 	}
 }
 
+/* The token of a KEY SHARE lock proves that the row has kept its unique values.
+ * Without a token, only the row's version does. */
+static struct cl_cond
+condition_of(
+    const struct gw_stmt *s, const struct gw_row_change *c, struct str key)
+{
+	uint64_t tokens[GW_ROW_TOKENS];
+
+	if (c->cond != GW_IF_STAMP && c->cond != GW_IF_PRESENT)
+		return (struct cl_cond){CL_COND_ABSENT, key, c->stamp};
+	if (c->cond == GW_IF_STAMP || (c->stamp && !lock_tokens(s, c, tokens)))
+		return (struct cl_cond){CL_COND_STAMP, key, c->stamp};
+	return (struct cl_cond){CL_COND_PRESENT, key, 0};
+}
+
 static void
 part_change(const struct gw_stmt *s, struct arena *a, struct gw_commit_part *p,
     const struct gw_row_change *c, struct str key)
 {
 	struct gw_part *m = &p->msg;
-	enum cl_cond_kind kind = c->cond == GW_IF_STAMP     ? CL_COND_STAMP
-				 : c->cond == GW_IF_PRESENT ? CL_COND_PRESENT
-							    : CL_COND_ABSENT;
 	bool asks = c->cond != GW_IF_ANY ||
 		    (c->value.len && ex_is_exclusion(c->table->t));
 
@@ -185,8 +197,7 @@ part_change(const struct gw_stmt *s, struct arena *a, struct gw_commit_part *p,
 	p->relies |= c->cond == GW_IF_PRESENT;
 	if (asks) {
 		p->asked[m->n_conds - p->n_schemas] = c;
-		m->conds[m->n_conds++] =
-		    (struct cl_cond){(uint8_t)kind, key, c->stamp};
+		m->conds[m->n_conds++] = condition_of(s, c, key);
 		part_locks(s, p, c, key);
 	}
 	if (c->unshared) {

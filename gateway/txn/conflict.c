@@ -3,6 +3,7 @@
 #include "cluster/row.h"
 #include "expr/index.h"
 #include "gateway/kv/forward.h"
+#include "gateway/kv/key_share.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source.h"
@@ -193,71 +194,6 @@ check_owner(struct gw_overlay_source *os, struct arena *a,
 	return was.in && str_eq(was.key, key) ? NULL : gw_reads_changed(a);
 }
 
-/* Requests the columns, apart from t's own key, whose update conflicts with FOR
- * KEY SHARE: those that a foreign key could refer to. Of an index entry, that
- * is the primary key of its row. */
-static struct sql_get_req
-key_columns(
-    struct gw_overlay_source *os, struct arena *a, const struct cl_table *t)
-{
-	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns);
-	bool *listed = NEW_N(a, bool, t->n_columns);
-	struct sql_get_req what = {.table = t, .columns = ids};
-	const struct cl_index *x;
-
-	if (t->index) {
-		ids[what.n_columns++] = t->n_columns;
-		return what;
-	}
-	for (size_t at = 0;
-	     (x = cl_index_each(os->env->catalog, t->id, &at));) {
-		if (!x->unique || x->n_inputs || x->where.len ||
-		    x->state != CL_INDEX_PUBLIC ||
-		    !gw_snapshot_has_index(os->src.stmt, x))
-			continue;
-		for (uint32_t i = 0; i < x->n_columns; i++) {
-			const struct cl_column *c =
-			    cl_table_column_id(t, x->columns[i].column);
-
-			if (c && !listed[c - t->columns]) {
-				listed[c - t->columns] = true;
-				ids[what.n_columns++] = c->id;
-			}
-		}
-	}
-	return what;
-}
-
-/* Returns 40001 if a key column of these parents differs from the snapshot. */
-static struct err *
-check_keys_kept(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *t, const struct str *keys, size_t n)
-{
-	struct sql_get_req what = key_columns(os, a, t);
-	struct sql_row *now = NEW_N(a, struct sql_row, n);
-	struct sql_row *then = NEW_N(a, struct sql_row, n);
-	bool *is = NEW_N(a, bool, n), *was = NEW_N(a, bool, n);
-	struct sql_source *src = os->cluster;
-
-	if (!what.n_columns)
-		return NULL;
-	TRY(src->ops->get(src, a, &what, keys, n, now, is));
-	what.in_snapshot = true;
-	TRY(src->ops->get(src, a, &what, keys, n, then, was));
-	for (size_t i = 0; i < n; i++) {
-		if (!is[i] || !was[i])
-			return gw_reads_changed(a);
-		for (uint32_t c = 0; c < what.n_columns; c++) {
-			struct val x = now[i].vals[c], y = then[i].vals[c];
-
-			if (!(x.null && y.null) &&
-			    !ex_equal(ex_const(a, x), ex_const(a, y)))
-				return gw_reads_changed(a);
-		}
-	}
-	return NULL;
-}
-
 /* Returns 40001 if another row has taken the parent's primary key. The number
  * of updates has no limit, or a long transaction could never use a busy parent.
  */
@@ -283,7 +219,7 @@ gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
 	struct sql_row *old;
 	cl_stamp snapshot = 0;
 	size_t *at, k = 0, updated = 0;
-	bool *then;
+	bool *then, kept = true;
 
 	if (os->rules.repeatable)
 		TRY(snapshot_of(os->src.stmt, a, t, &snapshot));
@@ -316,7 +252,9 @@ gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
 		    old[i].stamp, rows[at[i]].stamp));
 		changed[updated++] = changed[i];
 	}
-	return updated ? check_keys_kept(os, a, t, changed, updated) : NULL;
+	if (updated)
+		TRY(gw_keys_kept(os->cluster, a, t, changed, updated, &kept));
+	return kept ? NULL : gw_reads_changed(a);
 }
 
 struct err *

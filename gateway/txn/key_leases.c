@@ -111,8 +111,9 @@ suits(struct gw_stmt *s, const struct gw_commit_part *p)
 		keys += p->msg.conds[i].kind != CL_COND_LOCKED;
 	if (keys > KEYS_MAX)
 		return false;
+	/* A lease does not protect the unique values of a row. */
 	for (uint32_t i = 0; i < n; i++)
-		if (p->asked[i]->cond != GW_IF_PRESENT ||
+		if (p->asked[i]->cond != GW_IF_PRESENT || p->asked[i]->stamp ||
 		    p->msg.conds[p->n_schemas + i].key.len > KEY_MAX ||
 		    !has_leases(s, p->asked[i]->table->t))
 			return false;

@@ -29,7 +29,9 @@ enum gw_change_cond {
 	GW_IF_STILL_ABSENT, /* as it was found: or somebody was faster */
 	GW_IF_NEVER_THERE,  /* the same, also if nothing becomes of it */
 	GW_IF_STAMP,
-	GW_IF_PRESENT /* others refer to it: it may be changed, but not go */
+	/* Others refer to it: it may be changed, but not go. With a `stamp`,
+	 * it must also keep the unique values of that version. */
+	GW_IF_PRESENT
 };
 
 /* What is to become of one key. */

@@ -14,6 +14,7 @@
 #include "gateway/kv/change_row.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/early_rows.h"
+#include "gateway/kv/key_share.h"
 #include "gateway/kv/retained.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_network.h"
@@ -238,7 +239,7 @@ get_below(const struct getting *g)
 	struct sql_row *rows = NEW_N(g->arena, struct sql_row, g->n + 1);
 	bool *found = NEW_N(g->arena, bool, g->n + 1);
 	bool only_key =
-	    relies(g) && gw_source_locks_only_key(g->os->src.stmt, g->what);
+	    relies(g) && gw_key_share_applies(g->os->src.stmt, g->what);
 
 	if (!g->n)
 		return NULL;

@@ -7,6 +7,7 @@
 #include "cluster/row.h"
 #include "expr/large.h"
 #include "gateway/kv/commit_path.h"
+#include "gateway/kv/key_share.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/watch.h"
 #include "gateway/kv/xmin.h"
@@ -936,8 +937,12 @@ gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
 	const struct gw_row_change *old =
 	    gw_overlay_any(os->overlay, t->id, row->key);
 
+	if (!for_child && gw_has_unique_index(os->src.stmt, t))
+		c.stamp = row->stamp;
 	/* What is asked of it already is as much. */
-	if (old && (!old->idle || asks_for_row(old)))
+	if (old &&
+	    (!old->idle || old->cond == GW_IF_STAMP ||
+		(old->cond == GW_IF_PRESENT && (old->stamp || !c.stamp))))
 		return NULL;
 	if (!for_child)
 		c.table = gw_lock_only_table(os->src.stmt, os->overlay, t);

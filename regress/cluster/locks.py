@@ -193,6 +193,23 @@ def commit_verifies_the_last_of_very_many_locks() -> None:
 
 
 @claim
+def commit_notices_a_new_unique_value_behind_a_lost_key_share_lock() -> None:
+    cluster.query("create table keyed (id int primary key, u int unique); "
+                  "create table beside (id int primary key); "
+                  "insert into keyed values (1, 1)")
+    c = connect(0)
+    equal(state(c, "begin; select from keyed for key share"), "")
+    for node in cluster.nodes:
+        node.kill()
+    for node in cluster.nodes:
+        node.start()
+    cluster.wait_works()
+    cluster.query("update keyed set u = 2")
+    equal(state(c, "insert into beside values (1)"), "")
+    equal(state(c, "commit"), "40001")
+
+
+@claim
 def a_gateway_that_stops_releases_its_locks() -> None:
     c = connect(0)
     equal(state(c, "select pg_advisory_lock(4); begin; lock works"), "")

@@ -117,8 +117,8 @@ cl_intent_unpack(uint64_t packed)
 	    (uint8_t)(packed & 0xf0)};
 }
 
-/* In `failed` of the answer to a COMMIT that was applied: the transaction has
- * no locks left at the node that answers, so it needs no UNLOCK there. */
+/* In `failed` of the answer to a COMMIT or PROPOSE that was applied: the
+ * transaction has no locks left at the node, so it needs no UNLOCK there. */
 #define CL_COMMIT_UNLOCKED UINT32_MAX
 
 /* In `unsettled` of the answer to LOCK, from level 9 on: the request

@@ -122,7 +122,7 @@ may_watch(const struct gw_stmt *s, const struct gw_transact *c)
 {
 	size_t keys = 0;
 
-	/* A participant's invalid token would release the row locks at the
+	/* A participant's invalid token would release the row locks at an older
 	 * coordinator, and the next path needs them. */
 	if (c->n_parts > 1 && (s->locks || s->atomic_locks ||
 				  !gw_has_level(s, CL_FEATURE_WATCHED_PARTS)))

@@ -176,7 +176,7 @@ send_request(struct gw_stmt *s, struct arena *a, const struct gw_transact *what,
 	c->held = gw_proposal_held(&p);
 	if (what->n_parts > 1 && p.outcome == GW_END_APPLIED)
 		gw_parallel_committed(s, c, &x.m, &p);
-	if (unlocks && p.errand && p.outcome == GW_END_APPLIED &&
+	if (s->locks && (c->last || s->alone) && p.outcome == GW_END_APPLIED &&
 	    p.answer->failed == CL_COMMIT_UNLOCKED)
 		gw_rowlocks_released(s->locks, p.aim.asked);
 }

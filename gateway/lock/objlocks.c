@@ -534,17 +534,17 @@ gw_objects_started_nodes(const struct gw_object_locks *l)
 
 /* ---- releasing ---- */
 
-/* Reports the releases.  If the number of leased locks has fallen below
- * `leased`, waits so that other sessions find those locks free. */
+/* Reports the releases.  If the number of locks has fallen below `held`,
+ * waits so that other sessions find those locks free. */
 static void
-report(struct gw_object_locks *l, uint32_t leased)
+report(struct gw_object_locks *l, uint32_t held)
 {
 	uint64_t until = now_us(l) + RELEASE_US;
 
 	if (l->acknowledged == l->changes || l->lost)
 		return;
 	gw_renewal_wake(&l->renewal);
-	while (l->n_leased < leased && l->acknowledged != l->changes &&
+	while (l->n_held < held && l->acknowledged != l->changes &&
 	       l->renewal.running &&
 	       cond_wait(&l->answered, until) == WAKE_EVENT)
 		;
@@ -554,14 +554,14 @@ bool
 gw_objects_unlock(struct gw_object_locks *l, const struct cl_object_lock *lock)
 {
 	struct hold *h = l ? hold_find(l, lock) : NULL;
-	uint32_t leased;
+	uint32_t held;
 
 	if (!h || !h->count)
 		return false;
-	leased = l->n_leased;
+	held = l->n_held;
 	h->count--;
 	release_if_unused(l, h);
-	report(l, leased);
+	report(l, held);
 	return true;
 }
 
@@ -595,36 +595,36 @@ drop_transaction_level(struct gw_object_locks *l, uint32_t savepoint)
 void
 gw_objects_unlock_all(struct gw_object_locks *l)
 {
-	uint32_t leased = l ? l->n_leased : 0;
+	uint32_t held = l ? l->n_held : 0;
 
 	gw_objects_statement_end(l, 0);
-	if (!leased)
+	if (!held)
 		return;
 	drop_session_level(l);
-	report(l, leased);
+	report(l, held);
 }
 
 void
 gw_objects_rollback(struct gw_object_locks *l, uint32_t savepoint)
 {
-	uint32_t leased;
+	uint32_t held;
 
 	if (!l)
 		return;
-	leased = l->n_leased;
+	held = l->n_held;
 	drop_transaction_level(l, savepoint);
-	report(l, leased);
+	report(l, held);
 }
 
 void
 gw_objects_close(struct gw_ops *ops)
 {
 	struct gw_object_locks *l = ops->objects;
-	uint32_t leased;
+	uint32_t held;
 
 	if (!l)
 		return;
-	leased = l->n_leased;
+	held = l->n_held;
 	l->on_loss = NULL;
 	drop_transaction_level(l, 0);
 	drop_session_level(l);
@@ -632,10 +632,10 @@ gw_objects_close(struct gw_ops *ops)
 		/* The manager may still have them. */
 		l->lost = false;
 		l->base = 0;
-		leased = 0;
+		held = 0;
 	}
 	fiber_uncancel(fiber_self());
-	report(l, leased);
+	report(l, held);
 	ops->objects = NULL;
 	l->ops = NULL;
 	if (!l->renewal.running)

@@ -19,7 +19,7 @@
 /* Barriers that every node has granted are repeated once in so many renewals.
  */
 #define BARRIER_TURNS 5u
-#define GIVE_UP_US    2000000u
+#define WATCH_US      1000000u
 /* A renewal or a release follows the locks for so many rounds of requests. */
 #define ROUNDS_MAX 8u
 /* Of further locks only the tokens are kept. They are requested again if
@@ -68,8 +68,11 @@ struct gw_rowlocks {
 	struct cl_commit_notice *commits;
 	uint32_t n_commits;
 	bool over;
+	/* The session waits in gw_rowlocks_end until `released` is set. */
+	bool awaited, released;
+	struct cond answered;
 	bool tried_commit;         /* see gw_rowlocks_forget_tokens */
-	struct gw_renewal renewal; /* once it runs, it frees this */
+	struct gw_renewal renewal; /* it also sends the last UNLOCK */
 	unsigned turns;            /* renewals so far */
 	struct cond noted;         /* no fiber waits for these answers */
 	/* Tables of gw_rowlocks_note_later; a node knows the first n_noted. */
@@ -116,7 +119,10 @@ static uint64_t renew(void *arg, struct arena *scratch);
 static void
 free_locks(void *arg)
 {
-	arena_free(((struct gw_rowlocks *)arg)->arena);
+	struct gw_rowlocks *l = arg;
+
+	if (!l->awaited && !l->renewal.running)
+		arena_free(l->arena);
 }
 
 static const struct gw_renewal_ops renewal_ops = {
@@ -143,6 +149,7 @@ gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops)
 	l->name = NEW(a, struct buf);
 	buf_init(l->name, a);
 	cond_init(&l->noted, w->world);
+	cond_init(&l->answered, w->world);
 	gw_renewal_init(&l->renewal, w->world, a, &renewal_ops, l);
 	return l;
 }
@@ -168,7 +175,8 @@ heirs_of(const struct gw_call *c)
 }
 
 /* Sends the message to those of l->members whose bits are in `among`. Returns
- * their heirs, and adds the members that have not answered to *silent. */
+ * their heirs, and adds the members that have not answered to *silent. The end
+ * of a transaction does not wait for a node that is known to be unreachable. */
 static uint64_t
 tell(struct gw_rowlocks *l, uint64_t among, uint16_t kind, const void *msg,
     uint64_t wait_us, uint64_t *silent)
@@ -189,7 +197,8 @@ tell(struct gw_rowlocks *l, uint64_t among, uint16_t kind, const void *msg,
 		bits[i] = among & cl_member_bit(l->members[i]);
 		calls[i].arena = a;
 		calls[i].wake = &answered;
-		if (p && bits[i])
+		if (p && bits[i] &&
+		    !(l->over && !l->released && gw_peer_lost(p, kind)))
 			gw_call_begin(p, &calls[i], kind, msg);
 	}
 	for (uint32_t i = 0; i < n; i++) {
@@ -241,8 +250,8 @@ add_heirs(struct gw_rowlocks *l, uint64_t heirs)
 
 /* Sends a renewal or an UNLOCK to every node that may have the locks. An heir
  * gets the UNLOCK again, because it may have copied the locks after its first.
- */
-static void
+ * Returns whether all have answered. */
+static bool
 tell_holders(
     struct gw_rowlocks *l, uint16_t kind, const void *msg, uint64_t wait_us)
 {
@@ -254,11 +263,20 @@ tell_holders(
 		if (!heirs || mutate("heirs_not_told") ||
 		    cl_catalog_cluster(gw_catalog_now(l->worker->catalog))
 			    ->level < CL_FEATURE_LOCK_TRANSFER)
-			return;
+			break;
 		next = add_heirs(l, heirs);
 		if (kind == CL_MSG_UNLOCK && (next || !round))
 			next |= heirs & ~silent;
 	}
+	return !silent;
+}
+
+/* A slow node is waited for as long as it could keep the locks without
+ * renewals. The link's failure detector ends the wait for a dead one. */
+static bool
+unlock(struct gw_rowlocks *l, const struct cl_unlock *m)
+{
+	return tell_holders(l, CL_MSG_UNLOCK, m, CL_ROWS_LEASE_US);
 }
 
 /* For nodes that were unreachable. */
@@ -294,10 +312,11 @@ renew(void *arg, struct arena *scratch)
 	struct cl_lock watched = {.session = session,
 	    .age = l->age,
 	    .strength = CL_ROW_UPDATE,
-	    .wait_us = GIVE_UP_US / 2,
+	    .wait_us = WATCH_US,
 	    .n_points = 1};
 	struct cl_unlock end = {.session = session, .age = l->age};
 	uint64_t next = world_mono_us(l->worker->world) + CL_ROWS_RENEW_US;
+	bool complete;
 
 	(void)scratch;
 	for (uint32_t i = 0; i < l->n_watched && !l->over; i++) {
@@ -307,33 +326,38 @@ renew(void *arg, struct arena *scratch)
 		tell_all(l, CL_MSG_LOCK, &watched, CL_ROWS_RENEW_US);
 	}
 	if (!l->over)
-		tell_holders(l, CL_MSG_LOCK, &still, CL_ROWS_RENEW_US);
+		(void)tell_holders(l, CL_MSG_LOCK, &still, CL_ROWS_RENEW_US);
 	if (++l->turns % BARRIER_TURNS == 0 || l->barriers_in_doubt)
 		repeat_barriers(l);
 	if (!l->over)
 		return next;
 	end.commits = l->commits;
 	end.n_commits = l->n_commits;
-	tell_holders(l, CL_MSG_UNLOCK, &end, GIVE_UP_US);
+	complete = unlock(l, &end);
+	l->released = true;
+	cond_signal(&l->answered);
+	if (!complete)
+		(void)unlock(l, &end);
 	return GW_RENEW_END;
 }
 
 void
 gw_rowlocks_end(struct gw_rowlocks *l)
 {
-	struct gw_object_locks *objects;
-
 	if (!l)
 		return;
-	objects = l->objects;
-	l->over = true;
+	l->over = l->awaited = true;
 	if (l->listed)
 		list_del(&l->link);
 	if (l->renewal.running || l->n)
 		gw_renewal_wake(&l->renewal);
-	else
-		arena_free(l->arena);
-	gw_objects_rollback(objects, 0);
+	gw_objects_rollback(l->objects, 0);
+	while (l->renewal.running && !l->released &&
+	       !mutate("unlock_unawaited") &&
+	       cond_wait(&l->answered, WORLD_FOREVER) == WAKE_EVENT)
+		;
+	l->awaited = false;
+	free_locks(l);
 }
 
 void
@@ -1056,7 +1080,7 @@ gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint)
 	l->asked = savepoint - 1;
 	/* What is asked for from now on is none of that. */
 	l->savepoint++;
-	tell_holders(l, CL_MSG_UNLOCK, &since, GIVE_UP_US);
+	(void)unlock(l, &since);
 }
 
 /* ---- statements outside of blocks ---- */

@@ -18,15 +18,15 @@ struct gw_rowlocks;
 
 /* Of a block that begins now. */
 struct gw_rowlocks *gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops);
-/* The block is over, or has failed as a whole: they are given up in the
- * background. Yields if the block has table or advisory locks. NULL is fine. */
+/* Releases all locks, and frees `l`, which may be NULL. Yields until every
+ * reachable node has confirmed that, or until the fiber is cancelled. */
 void gw_rowlocks_end(struct gw_rowlocks *l);
 
 /* A savepoint is set: its number, the next one is higher. */
 uint32_t gw_rowlocks_savepoint(struct gw_rowlocks *l);
 uint32_t gw_rowlocks_savepoint_now(const struct gw_rowlocks *l);
 /* Gives up what was locked since that savepoint. In a fiber: waits until the
- * nodes have heard, but not long. */
+ * reachable nodes have confirmed that. */
 void gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint);
 
 /* What is locked next is of no savepoint, until this is called again with what

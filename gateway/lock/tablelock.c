@@ -17,7 +17,7 @@
 #include "sql/access/need.h"
 
 #define ANSWER_US 1500000u /* on top of the request's own wait */
-/* NOWAIT still lets releases that are on their way arrive. */
+/* A gateway of release 0.5.0 ends a transaction before its UNLOCK arrives. */
 #define NOWAIT_US 50000u
 /* How long the first attempt of a concurrent schema change delays writers. */
 #define PAUSE_US        20000u
@@ -402,8 +402,10 @@ static struct err *
 set_barriers(struct locking *k, enum cl_table_step step)
 {
 	struct gw_rowlocks *locks = k->stmt->locks;
+	uint64_t grace_us =
+	    gw_has_level(k->stmt, CL_FEATURE_ORDERED_UNLOCK) ? 0 : NOWAIT_US;
 	uint64_t fails_us =
-	    k->nowait ? now_us(k->stmt) + NOWAIT_US : k->timeout_at_us;
+	    k->nowait ? now_us(k->stmt) + grace_us : k->timeout_at_us;
 	struct step st = {.stmt = k->stmt,
 	    .arena = k->arena,
 	    .msg = {.age = gw_rowlocks_age(locks),

@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""A transaction blocks no NOWAIT request once its COMMIT has returned, even if slow
-disks keep the nodes from applying that commit for a while."""
+"""A transaction blocks no NOWAIT request once its COMMIT or ROLLBACK has returned, even
+if slow disks keep the nodes from applying that commit for a while."""
 from lib import Cluster, main
 from claims import claim, equal
 from preload import preload
@@ -11,6 +11,11 @@ import pgwire as w
 ROWS = 12
 WRITES = ("update spread set n = n + 1",
           "begin; update spread set n = n + 1; commit",
+          "select from spread for update",
+          "begin; select from spread for update; commit",
+          "begin; update spread set n = n + 1; rollback",
+          "begin; lock spread; commit",
+          "begin; alter table spread add x int; rollback",
           "begin; delete from spread; "
           f"insert into spread select generate_series(1, {ROWS}), 0; commit")
 

@@ -278,8 +278,9 @@ is_first_unlock(const struct script *s, const struct script_frame *f)
 	       !f->second_gateway;
 }
 
-/* The UNLOCK of x's first transaction does not arrive. So y waits for that
- * transaction, while x's next one waits for y. */
+/* The UNLOCK of x's first transaction does not arrive, so its ROLLBACK returns
+ * only after a cancel. Then y waits for that transaction, while x's next one
+ * waits for y. */
 static void
 leftover_lock(struct script *s)
 {
@@ -290,7 +291,13 @@ leftover_lock(struct script *s)
 	y->may_deadlock = true;
 	script_run(s, y, "BEGIN; UPDATE fast SET v = 1");
 	s->held.when = is_first_unlock;
-	script_run(s, x, "ROLLBACK");
+	script_send(s, x, "ROLLBACK");
+	client_sleep(s->client, 100 * SCRIPT_MS);
+	require(s, x->busy, "ROLLBACK must wait until the lock is released");
+	script_run(s, NULL,
+	    "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE query = "
+	    "'ROLLBACK' AND state = 'active'");
+	script_await(s, x);
 	script_send(s, x, "BEGIN; UPDATE fast SET v = 2; COMMIT");
 	script_send(s, y, "UPDATE one SET v = 2; COMMIT");
 	client_sleep(s->client, 2 * SECOND);

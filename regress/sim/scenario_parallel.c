@@ -795,8 +795,8 @@ count_trips(struct script *s)
 		    arena_printf(s->client->arena,
 			"%s SELECT v FROM wide WHERE k = %u",
 			blocks_sql(s, l->own, 1), i ? l->own : l->other));
-		expect_trips(s, begun, 1, 2 + commit + 1,
-		    "a block of two updates, with a read after it");
+		expect_trips(s, begun, 1, 2 + commit + 2,
+		    "a block of two updates, its UNLOCK, and a read after it");
 	}
 	begun = world_mono_us(s->client->world);
 	script_send(s, y, blocks_sql(s, l->neighbor, HOT_COMMITS));

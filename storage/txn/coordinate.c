@@ -502,9 +502,8 @@ try_once(struct commit *c)
 		refuse(c, CL_REFUSE_DEADLINE);
 		break;
 	}
-	/* After an unknown outcome, the next attempt needs the row locks. */
-	st_prop_unlock(
-	    &c->o.p, out->outcome == CL_APPLIED || out->outcome == CL_FALSE);
+	/* After any other outcome, the next attempt needs the row locks. */
+	st_prop_unlock(&c->o.p, out->outcome == CL_APPLIED);
 }
 
 /* ---- a commit that its gateway drives ---- */

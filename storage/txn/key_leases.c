@@ -317,8 +317,8 @@ removals_end(const struct st_prop *p)
 	return end;
 }
 
-bool
-st_is_leased(const struct cl_propose *m)
+static bool
+is_leased(const struct cl_propose *m)
 {
 	return m->n_conds && m->conds[m->n_conds - 1].kind == CL_COND_LEASED;
 }
@@ -331,7 +331,7 @@ st_key_leases_hold(struct st_prop *p)
 
 	await_end(p->node, removals_end(p));
 	p->stamp_max = 0;
-	if (!st_is_leased(m) || mutate("key_lease_never_ends"))
+	if (!is_leased(m) || mutate("key_lease_never_ends"))
 		return true;
 	if (st_prop_stamp_floor(p) + MARGIN < m->conds[last].arg &&
 	    later(st_now(p->node), p->node->served) + MARGIN <

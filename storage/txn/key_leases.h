@@ -37,8 +37,6 @@ cl_stamp st_key_leases_next(const struct st_node *n, uint32_t *table);
 /* Makes st_key_leases_await wait for such leases of another node too. */
 void st_key_leases_inherit(struct st_node *n, uint32_t table, cl_stamp end);
 
-/* Whether the part relies on leases. */
-bool st_is_leased(const struct cl_propose *m);
 /* Whether the part locks parent keys that its transaction removes. */
 bool st_locks_parent_keys(const struct cl_propose *m);
 /* In a fiber, under the proposal's locks: waits for the leases on the keys that

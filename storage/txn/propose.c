@@ -434,10 +434,8 @@ st_prop_unlock(struct st_prop *p, bool ended)
 		CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_NEW);
 	st_locks_release(&p->group->locks, &p->locks);
 	st_exclusion_unlock(p);
-	/* The gateway may still commit it by a slower path. */
-	p->rows.goes_on |=
-	    p->out->outcome == CL_FALSE && (p->reads || st_is_leased(p->m));
-	st_rowlocks_leave(p->node, &p->rows, ended);
+	if (st_rowlocks_leave(p->node, &p->rows, ended))
+		p->out->failed = CL_COMMIT_UNLOCKED;
 }
 
 /* Merges conditions and writes, so that the wants need no sorting if both are
@@ -1044,8 +1042,7 @@ run(struct st_prop *p)
 		p->out->outcome = CL_FALSE;
 	else if (st_prop_lock_or_refuse(p))
 		run_locked(p);
-	st_prop_unlock(
-	    p, p->out->outcome == CL_APPLIED || p->out->outcome == CL_FALSE);
+	st_prop_unlock(p, p->out->outcome == CL_APPLIED);
 	p->group->n_proposals--;
 }
 

@@ -148,22 +148,20 @@ st_rowlocks_blocks(struct st_node *n, struct str key)
 					   key, CL_ROW_NO_KEY_UPDATE);
 }
 
-void
+bool
 st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended)
 {
-	struct st_holder *h =
-	    ended && !p->goes_on ? st_holder_find(n, p->by.session) : NULL;
+	struct st_holder *h = ended ? st_holder_find(n, p->by.session) : NULL;
 	bool has = false;
 
 	if (!p->req.queued)
-		return;
+		return false;
 	st_locks_release(&n->rowlocks->locks, &p->req);
 	for (uint32_t i = 0; h && i < p->req.n && !has; i++)
 		has = st_locks_has(&n->rowlocks->locks, &h->by,
 		    p->req.wants[i].key, CL_ROW_NO_KEY_UPDATE);
 	/* Table locks last until UNLOCK: a schema change commits in steps. */
-	if (has && !h->n_barriers)
-		st_holder_end(n, h);
+	return has && st_rowlocks_committed(n, p->by.session, h->by.age);
 }
 
 void

@@ -962,15 +962,22 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	if (m->session.len != 16 || !m->age || mode_of(m) > CL_LOCK_PEEK ||
 	    m->strength > CL_ROW_UPDATE)
 		return malformed(a);
-	TRY(check_leading(n, a, m, catalog, deadline_us, out));
-	if (out->reason)
-		return NULL;
-	if (mode_of(m) == CL_LOCK_PEEK)
-		return serve(n, a, NULL, m, catalog, deadline_us, out);
+	if (mode_of(m) == CL_LOCK_PEEK) {
+		TRY(check_leading(n, a, m, catalog, deadline_us, out));
+		return out->reason
+			   ? NULL
+			   : serve(n, a, NULL, m, catalog, deadline_us, out);
+	}
+	/* Before the first wait, so that an UNLOCK finds the request. */
 	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
 	if (!h) {
 		out->reason = CL_REFUSE_LOCKED;
 		return NULL;
+	}
+	e = check_leading(n, a, m, catalog, deadline_us, out);
+	if (e || out->reason) {
+		st_holder_leave(n, h);
+		return e;
 	}
 	e = serve(n, a, h, m, catalog, deadline_us, out);
 	if (!m->n_points)
@@ -1067,20 +1074,24 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 			return malformed(a);
 		strengths[i] = (char)strength_at(m, i);
 	}
-	TRY(check_leading(n, a, &all, catalog, deadline_us, out));
+	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
+	e = check_leading(n, a, &all, catalog, deadline_us, out);
 	/* SKIP LOCKED would notice even a brief lock on another session's row.
 	 */
-	if (!out->reason &&
+	if (!e && !out->reason &&
 	    !str_eq(m->strengths, str_of(strengths, m->n_points))) {
-		TRY(only_read(n, a, &all, catalog, deadline_us, out));
-		refuse_present(m, out);
+		e = only_read(n, a, &all, catalog, deadline_us, out);
+		if (!e)
+			refuse_present(m, out);
 	}
-	if (out->reason)
-		return NULL;
+	if (!out->reason && (!h || h->over))
+		*out = (struct cl_rows){.reason = CL_REFUSE_LOCKED};
+	if (e || out->reason) {
+		if (h)
+			st_holder_leave(n, h);
+		return e;
+	}
 	*out = (struct cl_rows){.reason = CL_REFUSE_LOCKED};
-	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
-	if (!h)
-		return NULL;
 	end_reservation(n, h);
 	escalates = must_escalate(n, h, &all);
 	granting = granting_of(n, a, h, &all);

@@ -45,14 +45,14 @@ struct st_row_pass {
 	struct st_lock_owner by;
 	struct st_lock_req req;
 	struct cond granted;
-	bool doomed;  /* it has not passed, and fails for a lost lock */
-	bool goes_on; /* its transaction commits again if this write fails */
+	bool doomed; /* it has not passed, and fails for a lost lock */
 };
 /* In a fiber: false at the deadline. Keys live until st_rowlocks_leave. */
 bool st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
     const struct cl_propose *m, uint64_t deadline_us);
-/* `ended`: it was the COMMIT of what the session has locked, if anything. */
-void st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended);
+/* `ended`: it has committed what the session has locked, if anything. Returns
+ * true if that has released locks, and the session needs no UNLOCK here. */
+bool st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended);
 
 /* Counts a lock wait or retry on a key that a foreign key references. */
 void st_count_lock_wait(const struct st_node *n, const struct st_lock_req *req);

@@ -149,7 +149,6 @@ st_watch_holds(struct st_prop *p)
 			p->node->rowlocks->watches, p->group, &m->conds[i]))
 			continue;
 		p->out->failed = i;
-		p->rows.goes_on = true;
 		return false;
 	}
 	return true;

@@ -400,7 +400,7 @@ gw_commit_parts_reading(struct gw_stmt *s, struct arena *a,
 		TRY(gw_reads_rely_newest(reads, s, a, o));
 		TRY(gw_commit_parts(s, a, env, gw_overlay_now(o), out));
 		if (stays_in_group(out, &one)) {
-			out->reads = reads;
+			out->reads = out->read_set = reads;
 			out->unchanged = one.cond;
 			return NULL;
 		}
@@ -408,6 +408,7 @@ gw_commit_parts_reading(struct gw_stmt *s, struct arena *a,
 	TRY(gw_reads_rely(reads, s, a, o, &look));
 	TRY(gw_commit_parts(s, a, env, gw_overlay_now(o), out));
 	out->reads = look ? reads : NULL;
+	out->read_set = reads;
 	return NULL;
 }
 
@@ -584,7 +585,10 @@ end_false(struct gw_stmt *s, struct arena *a, struct gw_commit *commit,
 
 	if (e)
 		return err_hint(e, NOTHING_HINT);
-	commit->moved = gw_overwrite_retries(s, a, commit);
+	commit->moved = gw_overwrite_retries(s, a, commit) ||
+			(commit->read_set &&
+			    gw_reads_withdraw(commit->read_set, a,
+				gw_overlay_at(commit->rows, 0)->table->owner));
 	return commit->moved ? NULL : gw_reads_changed(a);
 }
 

@@ -209,8 +209,8 @@ check_not_replaced(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	return same ? NULL : gw_reads_changed(a);
 }
 
-struct err *
-gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
+static struct err *
+compare_parents(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct str *keys, size_t n,
     const struct sql_row *rows, bool *found)
 {
@@ -255,6 +255,21 @@ gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
 	if (updated)
 		TRY(gw_keys_kept(os->cluster, a, t, changed, updated, &kept));
 	return kept ? NULL : gw_reads_changed(a);
+}
+
+struct err *
+gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
+    const struct cl_table *t, const struct str *keys, size_t n,
+    const struct sql_row *rows, bool *found)
+{
+	const struct gw_snapshot *snap = os->src.stmt->snapshot;
+
+	TRY(compare_parents(os, a, t, keys, n, rows, found));
+	for (size_t i = 0; os->rules.reads && i < n; i++)
+		TRY((snap && snap->lasting ? gw_reads_key : gw_reads_row)(
+		    os->rules.reads, a, t, keys[i],
+		    found[i] ? rows[i].stamp : 0));
+	return NULL;
 }
 
 struct err *

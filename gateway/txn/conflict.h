@@ -15,7 +15,7 @@ bool gw_conflict_unlocked(struct sql_source *s);
 /* Compares the parents that a foreign key check has looked up with the block's
  * snapshot, if it has one. Clears found[i] for a parent that was inserted
  * since, and returns 40001 for one that was deleted or got another unique
- * value. */
+ * value. Adds the outcome to the read set. */
 struct err *gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct str *keys, size_t n,
     const struct sql_row *rows, bool *found);

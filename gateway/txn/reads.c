@@ -2,12 +2,15 @@
 #include "gateway/txn/reads_int.h"
 #include "gateway/txn/reads_schema.h"
 
+#include <xxhash.h>
+
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "expr/digest.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
+#include "gateway/kv/source_large.h"
 #include "gateway/kv/staged.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -125,22 +128,35 @@ has_room(struct gw_reads *r)
 	return !r->full;
 }
 
+static struct str
+row_name(struct arena *a, const struct cl_table *t, struct str key)
+{
+	struct buf name;
+
+	buf_init(&name, a);
+	buf_be32(&name, t->id);
+	buf_str(&name, key);
+	return buf_view(&name);
+}
+
 /* *out is NULL if the row is not recorded. */
 static struct err *
 remember(struct gw_reads *r, struct arena *a, const struct cl_table *t,
     struct str key, cl_stamp stamp, struct gw_read_row **out)
 {
 	struct gw_read_row *row;
-	struct buf name;
+	struct str name;
 
 	*out = NULL;
 	/* No row can ever have such a key, and no message has room for it. */
 	if (key.len > CL_KEY_MAX - CL_KEY_PREFIX)
 		return NULL;
-	buf_init(&name, a);
-	buf_be32(&name, t->id);
-	buf_str(&name, key);
-	*out = row = map_get(r->by_key, buf_view(&name));
+	name = row_name(a, t, key);
+	*out = row = map_get(r->by_key, name);
+	if (row && row->key_only && stamp) {
+		row->key_only = false;
+		row->stamp = stamp;
+	}
 	if (row)
 		return row->stamp == stamp ? NULL : gw_reads_changed(a);
 	if (!has_room(r))
@@ -151,7 +167,7 @@ remember(struct gw_reads *r, struct arena *a, const struct cl_table *t,
 	row->key = arena_str(r->arena, key);
 	row->stamp = stamp;
 	list_push(&r->rows, &row->link);
-	map_put(r->by_key, buf_view(&name), row);
+	map_put(r->by_key, name, row);
 	r->n_rows++;
 	r->has_samples |= t->series.window_us != 0;
 	return NULL;
@@ -169,8 +185,51 @@ gw_reads_row(struct gw_reads *r, struct arena *a, const struct cl_table *t,
 	return NULL;
 }
 
+struct err *
+gw_reads_key(struct gw_reads *r, struct arena *a, const struct cl_table *t,
+    struct str key, cl_stamp stamp)
+{
+	struct gw_read_row *row = map_get(r->by_key, row_name(a, t, key));
+
+	if (!stamp)
+		return gw_reads_row(r, a, t, key, 0);
+	if (row && row->stamp)
+		return NULL;
+	TRY(remember(r, a, t, key, stamp, &row));
+	if (row)
+		row->key_only = true;
+	return NULL;
+}
+
 /* Hashing more would cost more than the retries that it may save. */
 #define DIGESTED_MAX 1024u
+
+/* Returns false for a system column, or for a value that has no digest. */
+static bool
+digest_column(struct arena *a, const struct cl_table *t, uint32_t id,
+    struct val v, uint64_t *sum)
+{
+	return cl_table_column_id(t, id) &&
+	       (v.null || !val_has_bytes(v.type) ||
+		   v.u.s.len <= DIGESTED_MAX) &&
+	       ex_value_digest(a, id, v, sum);
+}
+
+bool
+gw_scanned_row_digest(struct arena *a, const struct sql_scan_req *what,
+    const struct sql_row *row, uint64_t *sum)
+{
+	uint64_t values = XXH3_64bits(row->key.p, row->key.len);
+
+	/* A column that only the filter reads decides whether the row comes. */
+	for (uint32_t i = 0; i < what->n_columns; i++)
+		if (!(i < 64 && what->unsent >> i & 1) &&
+		    !digest_column(a, what->table, what->columns[i],
+			row->vals[i], &values))
+			return false;
+	*sum += XXH3_64bits_withSeed(row->order.p, row->order.len, values);
+	return true;
+}
 
 struct err *
 gw_reads_values(struct gw_reads *r, struct arena *a,
@@ -188,10 +247,8 @@ gw_reads_values(struct gw_reads *r, struct arena *a,
 
 		if (id < 64 && row->columns >> id & 1)
 			continue;
-		row->exact = id >= 64 || !cl_table_column_id(what->table, id) ||
-			     (!vals[i].null && val_has_bytes(vals[i].type) &&
-				 vals[i].u.s.len > DIGESTED_MAX) ||
-			     !ex_value_digest(a, id, vals[i], &row->digest);
+		row->exact = id >= 64 || !digest_column(a, what->table, id,
+					     vals[i], &row->digest);
 		row->columns |= (uint64_t)1 << id % 64;
 	}
 	return NULL;
@@ -254,14 +311,19 @@ gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
 		x->places[i] = arena_str(r->arena, what->places[i]);
 	x->reverse = what->reverse;
 	x->of_newest = !what->in_snapshot;
+	x->exact = x->of_newest || what->rewrites || what->terms ||
+		   gw_wants_stored(&what->read) || what->table->open ||
+		   what->table->series.window_us;
+	if (what->n_columns)
+		x->columns = arena_dup(r->arena, what->columns,
+		    what->n_columns * sizeof *what->columns);
+	x->n_columns = what->n_columns;
+	x->unsent = what->unsent;
 	buf_init(&x->last, r->arena);
 	if (what->filter) {
 		buf_init(&filter, r->arena);
 		ex_encode(&filter, what->filter);
 		x->filter = buf_view(&filter);
-		x->columns = arena_dup(r->arena, what->columns,
-		    what->n_columns * sizeof *what->columns);
-		x->n_columns = what->n_columns;
 	}
 	if (what->terms && what->terms->op != EX_TERM_NEAREST) {
 		buf_init(&filter, r->arena);
@@ -453,6 +515,40 @@ consumed(
 	return what;
 }
 
+/* Sets l->same by the values of a scan's rows, some of which have other
+ * versions now. As look_at_values, it needs a snapshot. */
+static struct err *
+same_values(struct looking *l, struct arena *a, const struct gw_read_range *r,
+    struct sql_scan_req what)
+{
+	uint64_t digest = 0, n = 0;
+	struct sql_scan *scan;
+	struct sql_row row;
+	bool more = true;
+	struct err *e;
+
+	if (r->exact || r->failed || !l->reads->snapshot)
+		return NULL;
+	for (uint32_t i = 0; i < r->n_columns; i++)
+		if (!cl_table_column_id(what.table, r->columns[i]))
+			return NULL;
+	what.n_columns = r->n_columns;
+	what.unsent = r->unsent;
+	what.ordered = true;
+	what.limit = r->n + 1;
+	TRY(l->src->ops->scan_open(l->src, a, &what, &scan));
+	do
+		e = l->src->ops->scan_next(scan, a, &row, &more);
+	while (!e && more && ++n <= r->n &&
+	       gw_scanned_row_digest(a, &what, &row, &digest));
+	l->same = !e && !more && n == r->n &&
+		  (digest == r->values || mutate("scanned_values_uncompared"));
+	if (e)
+		e = err_copy(a, e);
+	l->src->ops->scan_close(scan);
+	return e;
+}
+
 /* The rows that came, once more. If the filter fails now, it is on a row that
  * was not so then. */
 static struct err *
@@ -466,6 +562,8 @@ same_rows(struct looking *l, struct arena *a, const struct gw_read_range *r,
 	if (r->whole || r->n)
 		e = gw_scan_digest(l->src, a, &what, &digest);
 	l->same = !e && digest == r->digest;
+	if (!e && !l->same)
+		e = same_values(l, a, r, what);
 	return gw_reads_filter_failed(&what, e) ? NULL : e;
 }
 
@@ -538,7 +636,7 @@ request_of_range(const struct looking *l, const struct gw_read_range *r)
 	    .table = cl_catalog_table(l->catalog, r->table),
 	    .index = r->index ? cl_catalog_index(l->catalog, r->index) : NULL,
 	    .columns = r->columns,
-	    .n_columns = r->n_columns,
+	    .n_columns = r->filter.len ? r->n_columns : 0,
 	    .start = r->start,
 	    .end = r->end,
 	    .among = r->among,
@@ -956,17 +1054,27 @@ add_condition(struct gw_row_change *c, cl_stamp stamp)
 }
 
 static struct err *
-rely_on(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
+rely_on(struct gw_reads *r, struct arena *a, struct gw_overlay *o,
     const struct gw_read_row *row)
 {
 	const struct gw_row_change *old =
 	    gw_overlay_any(o, row->table, row->key);
 	struct gw_row_change c = {.key = row->key, .idle = true};
-	struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	struct cl_catalog *now = gw_catalog_now(r->stmt->worker->catalog);
 	const struct cl_table *t = cl_catalog_table(now, row->table);
 
 	if (old && old->cond == GW_IF_STAMP && old->stamp == row->stamp)
 		return NULL;
+	/* The check's own precondition, unless ROLLBACK TO has removed it. */
+	if (old && row->key_only &&
+	    (old->cond == GW_IF_PRESENT || old->cond == GW_IF_STAMP))
+		return NULL;
+	if (r->conditions == GW_READS_UNUSED) {
+		r->conditions = GW_READS_EXACT;
+		r->unconditioned = gw_overlay_mark(o);
+	}
+	if (!row->exact)
+		r->conditions = GW_READS_STRICTER;
 	if (old)
 		c = *old;
 	else
@@ -982,7 +1090,8 @@ bool
 gw_reads_have_keys(const struct gw_reads *r, const struct gw_stmt *s)
 {
 	if (map_count(r->shapes) || r->has_trees || r->has_samples ||
-	    map_count(r->undone) || r->n_rows > RELY_MAX)
+	    map_count(r->undone) || r->n_rows > RELY_MAX ||
+	    r->conditions == GW_READS_WITHDRAWN)
 		return false;
 	LIST_FOREACH(at, &r->rows)
 	if (has_lost_index(gw_catalog_now(s->worker->catalog),
@@ -1000,7 +1109,7 @@ gw_reads_rely(struct gw_reads *r, struct gw_stmt *s, struct arena *a,
 	if (*look)
 		return NULL;
 	LIST_FOREACH(at, &r->rows)
-	TRY(rely_on(s, a, o, LIST_ENTRY(at, struct gw_read_row, link)));
+	TRY(rely_on(r, a, o, LIST_ENTRY(at, struct gw_read_row, link)));
 	return NULL;
 }
 
@@ -1014,8 +1123,22 @@ gw_reads_rely_newest(struct gw_reads *r, struct gw_stmt *s, struct arena *a,
 		const struct gw_read_row *row =
 		    LIST_ENTRY(at, struct gw_read_row, link);
 
-		if (row->of_newest)
-			TRY(rely_on(s, a, o, row));
+		if (row->of_newest || row->key_only)
+			TRY(rely_on(r, a, o, row));
 	}
 	return NULL;
+}
+
+/* An older node releases row locks when a precondition fails. */
+bool
+gw_reads_withdraw(struct gw_reads *r, struct arena *a, struct gw_overlay *o)
+{
+	if (r->conditions != GW_READS_STRICTER || !r->snapshot ||
+	    !gw_has_level(r->stmt, CL_FEATURE_ORDERED_UNLOCK) ||
+	    gw_reads_precheck(r, a))
+		return false;
+	gw_overlay_cut(o, r->unconditioned);
+	r->conditions = GW_READS_WITHDRAWN;
+	gw_stmt_progress(r->stmt);
+	return true;
 }

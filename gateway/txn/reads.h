@@ -48,6 +48,11 @@ bool gw_reads_may_omit(const struct gw_stmt *s, const struct cl_table *t);
 struct err *gw_reads_row(struct gw_reads *r, struct arena *a,
     const struct cl_table *t, struct str key, cl_stamp stamp);
 
+/* The same for a foreign key check in a transaction with a snapshot. If it has
+ * found the parent, any later version of that will do. */
+struct err *gw_reads_key(struct gw_reads *r, struct arena *a,
+    const struct cl_table *t, struct str key, cl_stamp stamp);
+
 /* Whether a query has read the table, or the one whose index entries t has. */
 bool gw_reads_queried(const struct gw_reads *r, const struct cl_table *t);
 
@@ -72,6 +77,11 @@ bool gw_reads_as_condition(const struct gw_reads *r, const struct gw_stmt *s,
     struct arena *a, struct gw_reads_condition *out);
 struct err *gw_reads_rely_newest(struct gw_reads *r, struct gw_stmt *s,
     struct arena *a, struct gw_overlay *o);
+/* After a failed precondition. If one of those that the two functions above
+ * have added was stricter than its read, and the reads still hold, removes them
+ * all and returns true. The next commit then repeats the reads. Yields. */
+bool gw_reads_withdraw(
+    struct gw_reads *r, struct arena *a, struct gw_overlay *o);
 /* Repeats the reads once, without locks. 40001 if they have changed; success
  * proves nothing. */
 struct err *gw_reads_precheck(struct gw_reads *r, struct arena *a);

@@ -83,7 +83,7 @@ add_rows(struct listing *l, const struct gw_reads *r)
 		const struct gw_read_row *x =
 		    LIST_ENTRY(at, struct gw_read_row, link);
 
-		if (!x->of_newest &&
+		if (!x->of_newest && !x->key_only &&
 		    !(begin_table(l, x->table) &&
 			add_row(l,
 			    (struct cl_read_item){

@@ -22,6 +22,9 @@ struct gw_read_row {
 	struct str key;
 	cl_stamp stamp; /* 0: it was not there */
 	bool of_newest; /* it was also locked, or read without the snapshot */
+	/* Only foreign key checks have found it, so it just has to exist. They
+	 * read the newest version, which may differ from that of a query. */
+	bool key_only;
 	/* Unless `exact` is set, a version with the same values in these
 	 * columns would have done as well. */
 	bool exact;
@@ -36,8 +39,9 @@ struct gw_read_range {
 	struct list link;
 	uint32_t table, index; /* index 0: by primary key */
 	uint64_t version;      /* of the table */
-	uint32_t *columns;     /* that the filter looks at */
+	uint32_t *columns;     /* that the scan returns, and its filter reads */
 	uint32_t n_columns;
+	uint64_t unsent; /* as in sql_scan_req */
 	struct gw_read_origin origin;
 	struct str start, end;
 	struct cl_key_range *among;
@@ -52,6 +56,10 @@ struct gw_read_range {
 	uint64_t n;
 	bool whole;
 	uint64_t digest;
+	/* Unless `exact` is set, other versions of the rows would have done as
+	 * well if they had the same gw_scanned_row_digest. */
+	bool exact;
+	uint64_t values;
 	struct buf last;
 	struct str *keys; /* of an index scan's first GW_RANGE_KEYS rows */
 	uint32_t cap_keys;
@@ -98,13 +106,27 @@ struct gw_reads {
 	/* By table and version: the version that the transaction's own DDL has
 	 * made of it. May be NULL. */
 	struct map *own_versions;
+	/* Whether a precondition requires the version of a row of which less
+	 * was read; and the write buffer before the first precondition. */
+	enum {
+		GW_READS_UNUSED,
+		GW_READS_EXACT,
+		GW_READS_STRICTER,
+		GW_READS_WITHDRAWN
+	} conditions;
+	struct gw_overlay_mark unconditioned;
 };
 
-/* As gw_reads_row, for a query that has read `row` from the snapshot, without a
- * lock. `vals` is NULL if it has seen more than their values, or no row. */
+/* As gw_reads_row, for a query that has read `row` from the snapshot, with at
+ * most a KEY SHARE lock. `vals` is NULL if it has seen more than their values,
+ * or no row. */
 struct err *gw_reads_values(struct gw_reads *r, struct arena *a,
     const struct sql_get_req *what, struct str key, cl_stamp stamp,
     const struct val *vals);
+/* Adds a hash of the row's position and values to *sum. Returns false if only
+ * its version can stand for what the scan has read. */
+bool gw_scanned_row_digest(struct arena *a, const struct sql_scan_req *what,
+    const struct sql_row *row, uint64_t *sum);
 /* Whether keys and ranges of existing tables describe all reads. */
 bool gw_reads_have_keys(const struct gw_reads *r, const struct gw_stmt *s);
 /* The part of a scan's range that the transaction has consumed. */

@@ -154,7 +154,7 @@ has_objects(const struct cl_catalog *c, const struct gw_read_range *x)
 {
 	const struct cl_table *t = cl_catalog_table(c, x->table);
 
-	for (uint32_t i = 0; t && i < x->n_columns; i++)
+	for (uint32_t i = 0; t && x->filter.len && i < x->n_columns; i++)
 		if (x->columns[i] < t->next_column &&
 		    !cl_table_column_id(t, x->columns[i]))
 			return false;

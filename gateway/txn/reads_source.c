@@ -1,4 +1,5 @@
 /* The table source that remembers what is read through it. */
+#include "gateway/kv/key_share.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/txn/reads_int.h"
@@ -82,6 +83,7 @@ note_table(struct reads_source *rs, struct arena *a, const struct cl_table *t)
 		all->digest = digest;
 		all->n = all->omitted;
 		all->omitted = 0;
+		all->exact = true;
 	}
 	map_put(rs->reads->escalated, MAP_KEY(&t->id), all);
 	return NULL;
@@ -127,14 +129,18 @@ reads_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
     const struct str *keys, size_t n, struct sql_row *rows, bool *found)
 {
 	struct reads_source *rs = reads_source_of(s);
-	bool covered;
+	bool covered = false;
+	bool exact =
+	    !what->in_snapshot || what->rewrites ||
+	    (what->lock.strength && !gw_key_share_applies(rs->src.stmt, what));
 
 	note_query(rs->reads, &what->read);
 	/* A row that the filter rejects is not found, and has its stamp. */
 	for (size_t i = 0; i < n; i++)
 		rows[i].stamp = 0;
 	TRY(rs->below->ops->get(rs->below, a, what, keys, n, rows, found));
-	if (races_backfill(what))
+	/* gw_conflict_parents records the outcome of a foreign key check. */
+	if (races_backfill(what) || what->lock.stays)
 		return NULL;
 	for (size_t i = 0; i < n; i++) {
 		/* Whether it is there was not looked at. */
@@ -147,13 +153,13 @@ reads_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
 		if (found[i] && what->rewrites && !what->lock.strength &&
 		    !what->in_snapshot)
 			continue;
-		if (!what->in_snapshot || what->lock.strength ||
-		    what->rewrites) {
+		if (exact) {
 			TRY(gw_reads_row(
 			    rs->reads, a, what->table, keys[i], rows[i].stamp));
 			continue;
 		}
-		TRY(escalate(rs, a, &what->read, &covered));
+		if (!what->lock.strength)
+			TRY(escalate(rs, a, &what->read, &covered));
 		if (!covered)
 			TRY(gw_reads_values(rs->reads, a, what, keys[i],
 			    rows[i].stamp, found[i] ? rows[i].vals : NULL));
@@ -287,6 +293,8 @@ reads_scan_next(
 		return NULL;
 	} else if (*more) {
 		note_key(r, sc->rs->reads->arena, row->key);
+		r->exact = r->exact || r->omitted || r->n >= GW_RANGE_KEYS ||
+			   !gw_scanned_row_digest(a, &sc->req, row, &r->values);
 		r->n++;
 		r->digest += cl_row_digest(row->key, 0, row->stamp);
 		r->last.len = 0;

@@ -605,4 +605,105 @@ def many_who_keep_a_sum_keep_it():
     equal(total, 120 - 20 * len(done))
 
 
+def family(more=""):
+    """Parent 7 is the one in use. The children may be in another shard."""
+    c = psycopg2.connect("")
+    c.autocommit = True
+    run(c, f"""
+        drop table if exists ser_child, ser_parent;
+        create table ser_parent (id int primary key, mail text, n int, tag int) {more};
+        create table ser_child (id serial primary key, parent int references ser_parent);
+        insert into ser_parent select g, 'm' || g, 0, g from generate_series(1, 500) g;
+        create index on ser_parent (tag);
+        analyze ser_parent""")
+    return c
+
+
+PARTITIONED = """partition by range (id);
+    create table ser_parent_all partition of ser_parent default;
+    create unique index on ser_parent_all (mail)"""
+UNIQUE = "; create unique index on ser_parent (mail)"
+CHILD = "insert into ser_child (parent) values (7)"
+COUNT = "update ser_parent set n = n + 1 where id = 7"
+KEY_SHARE = "select mail from ser_parent where id = 7 for key share"
+FINDS = [f"select id, mail from ser_parent where {how}"
+         for how in ("id = 7", "mail = 'm7'", "tag = 7", "id between 6 and 8",
+                     "id = 7 for key share", "tag = 7 for key share")]
+
+
+@claim
+def a_child_commits_beside_updates_of_other_columns_of_its_parent():
+    levels = SERIALIZABLE, REPEATABLE_READ, extensions.ISOLATION_LEVEL_READ_COMMITTED
+    for more in UNIQUE, PARTITIONED:
+        other = family(more)
+        for level in levels:
+            c = connect(level)
+            for steps in ([CHILD], [CHILD, FINDS[0]], *([f, CHILD] for f in FINDS),
+                          ["savepoint s", CHILD, "rollback to s", CHILD[:-3] + "(9)"]):
+                for sql in "select", *steps:
+                    run(c, sql)
+                    run(other, COUNT)
+                check(commits(c), level, steps)
+            c.close()
+
+
+@claim
+def a_change_of_a_column_that_was_read_still_conflicts():
+    """Each of the two misses the other's write."""
+    family(UNIQUE)
+    a, b = connect(), connect()
+    for find in FINDS + [FINDS[2].replace("mail", "xmin")]:
+        run(a, find.replace("mail from", "n from"))
+        run(a, CHILD)
+        run(b, "select count(*) from ser_child")
+        equal([commits(b, COUNT), commits(a)], [True, False], find)
+
+
+@claim
+def rows_that_exchange_their_places_in_an_index_conflict():
+    family()
+    a, b = connect(), connect()
+    run(a, "select id from ser_parent where tag between 6 and 7 order by tag")
+    run(b, "select count(*) from ser_child")
+    equal([commits(b, "update ser_parent set tag = 13 - tag where id in (6, 7)"),
+           commits(a, CHILD)], [True, False])
+
+
+@claim
+def the_outcome_of_a_foreign_key_check_outlasts_its_savepoint():
+    family()
+    a, b = connect(), connect()
+    for change in ("delete from ser_parent where id = 7",
+                   "insert into ser_parent values (7)"):
+        run(a, "select from ser_parent where id = 1; savepoint s")
+        run(b, "select n from ser_parent where id = 9")
+        if change.startswith("insert"):
+            check(commits(b, change))
+        try:
+            run(a, CHILD)
+        except errors.ForeignKeyViolation:
+            check(change.startswith("insert"), "the parent exists")
+        run(a, "rollback to s")
+        if change.startswith("delete"):
+            check(commits(b, change))
+        check(not commits(a, "update ser_parent set n = n + 1 where id = 9"), change)
+
+
+@claim
+def key_share_conflicts_with_a_new_unique_value():
+    other = family(UNIQUE)
+    c = connect(REPEATABLE_READ)
+    run(c, "select")
+    run(other, "update ser_parent set mail = 'new' where id = 7")
+    check(not commits(c, KEY_SHARE), "the lock ignores the new value")
+    c = connect(extensions.ISOLATION_LEVEL_READ_COMMITTED)
+    run(c, "declare early cursor for " + KEY_SHARE)
+    run(other, "update ser_parent set mail = 'newer' where id = 7")
+    equal(run(c, "fetch early"), [("newer",)])
+    change = Later(other, "update ser_parent set mail = 'last' where id = 7")
+    check(change.waits(), "the update ignores the lock")
+    check(commits(c, CHILD))
+    equal(change.end(), None)
+
+
 main()

@@ -7,18 +7,19 @@ import pgwire
 SHARDS = 4
 
 
-def split(names: Iterable[str], port: str | None = None) -> None:
+def split(names: Iterable[str], port: str | None = None, database: str = "") -> None:
     """In a test with tiny shards, splits the tables of these names in all schemas.
     Each gets its own session, so that one plan of the balancer serves all."""
     if not os.environ.get("SKAIDB_STORAGE_SHUFFLE_SHARDS"):
         return
-    first = pgwire.Conn(port=port)
+    where = {"database": database} if database else {}
+    first = pgwire.Conn(port=port, **where)
     tables = pgwire.rows(first.query(
         "select oid from pg_class where relkind in ('r', 'p') and oid >= 16384 "
         "and relpersistence <> 't' and to_regproc('skaidb.split') is not null "
         "and relname = any('{%s}')" % ",".join(names)))
     first.close()
-    sessions = [pgwire.Conn(port=port, timeout=120) for _ in tables]
+    sessions = [pgwire.Conn(port=port, timeout=120, **where) for _ in tables]
     for session, (oid,) in zip(sessions, tables):
         query = f"select skaidb.split({int(oid)}::regclass, {SHARDS})"
         session.send(pgwire.message("Q", pgwire.string(query)))

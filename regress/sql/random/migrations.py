@@ -16,26 +16,22 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(__file__), "../../lib"))
 from migration import kinds  # noqa: E402
 from migration.accepted import accepted  # noqa: E402
-from migration.concurrent import ConcurrentPair  # noqa: E402
 from migration.database import create_roles  # noqa: E402
 from migration.ledger import Ledger  # noqa: E402
-from migration.pair import Pair, Step  # noqa: E402
+from migration.pair import Pair  # noqa: E402
 from migration.script import Script  # noqa: E402
 from migration.shrink import Shrinker  # noqa: E402
 
 FULL = os.environ.get("SKAIDB_FULL") == "1"
 # A seed's script depends on the generators and on the version of PostgreSQL.
-SEEDS = [7, 1, 3, 8, 9, 10, 11, 12, 15]
-SESSION_SEEDS = [8, 6, 11]
-STEP = re.compile(r"^(?!--)(?:/\* ([ABC]) \*/ )?(.* from stdin;\n(?s:.*?)^\\\.|.+?);?$",
-                  re.M)
+SEEDS = [7, 1, 2, 8, 9, 10, 11, 12, 15]
+STEP = re.compile(r"^(?!--)(.* from stdin;\n(?s:.*?)^\\\.|.+?);?$", re.M)
 
 
 def arguments(ledger):
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("seeds", nargs="*", metavar="SEED", help="a number, or FIRST-LAST")
-    add("--sessions", action="store_true", help="interleave two or three sessions")
     add("--fresh", type=int, metavar="SECONDS", help="run new seeds for so long")
     add("--statements", type=int, metavar="N", help="run new seeds for N statements")
     add("--first", type=int, metavar="SEED",
@@ -54,7 +50,7 @@ def arguments(ledger):
 
 def shape(args):
     return (os.environ.get("RANDOM_TARGETS", "").strip().partition("/run ")[2]
-            + " --sessions" * args.sessions + f" --split {args.split}")
+            + f" --split {args.split}")
 
 
 def seeds(args, ledger, job):
@@ -67,10 +63,9 @@ def seeds(args, ledger, job):
         return itertools.takewhile(
             lambda _: time.monotonic() < deadline and counts["statements"] < goal,
             (seed for seed in share if seed not in played))
-    fixed = SESSION_SEEDS if args.sessions else SEEDS
     ranges = [[int(n) for n in text.split("-")] for text in args.seeds]
     return ([seed for r in ranges for seed in range(r[0], r[-1] + 1)]
-            or (fixed if FULL else fixed[:1]))[job::args.jobs]
+            or (SEEDS if FULL else SEEDS[:1]))[job::args.jobs]
 
 
 def run_seed(seed, pair, ledger, args):
@@ -98,7 +93,7 @@ def run_seed(seed, pair, ledger, args):
 
 
 def replay(text, pair, args):
-    steps = [Step("ABC".index(name or "A"), sql) for name, sql in STEP.findall(text)]
+    steps = STEP.findall(text)
     faults = list(itertools.filterfalse(accepted, pair.replay(steps)))
     failed = pair.failed
     for d in faults:
@@ -110,8 +105,7 @@ def replay(text, pair, args):
 def run_job(args, job):
     """Runs a share of the scripts in a database of its own, and counts the results."""
     ledger, results = Ledger(args.ledger), Counter()
-    pair = (ConcurrentPair if args.sessions else Pair)(
-        ports(), f"migrations_{job}", args.split)
+    pair = Pair(ports(), f"migrations_{job}", args.split)
     if args.replay:
         text = Path(args.replay).read_text("utf-8")
         scripts = text.strip().split("\n\n")[job::args.jobs]

@@ -30,7 +30,6 @@ MOVES_KEYS = (r"((with changed as \()?update (only )?\S+|merge .* update)"
 IN_BLOCK = r"(?=(?s:.*)\nbegin.*(\n(?!commit$|rollback$).*)*\Z)"
 COLLATED_DOMAIN = r'create domain .* collate "\w+-x-icu"'
 FAILED_DOMAIN = "23514 (value for domain|column .* contains values)"
-PARENT_CHANGE = r"alter table \S+ (rename to|set schema|[a-z ]+ row level security)"
 # An index keeps the implied casts to text of its columns' former types.
 TO_UNSTABLE_TEXT = (r"alter table .* type (real|double precision|bytea|point|box"
                     r"|polygon|circle)\b")
@@ -393,72 +392,6 @@ RULES = [
          ".* for values ", OUTSIDE_DOMAIN + "|2202E", "ok"),
 ]
 
-# A lone session never waits, and its snapshot is never too old.
-SESSION_RULES = [
-    Rule("statement that starts again",
-         "PostgreSQL has given the same answer after the wait (concurrent.py).",
-         "", "", "", "later arrival"),
-    Rule("REINDEX in an old snapshot", "The rows have changed since (isolation.md).",
-         "reindex", "ok|25001", "40001 could not serialize access due to concurrent",
-         after="^begin isolation level repeatable read"),
-    Rule("lock after the snapshot", "The rows have changed in between (locks.md).",
-         "commit", "ok", "40001 table .* may have changed since the transaction read",
-         after=r"^begin isolation level repeatable read(?s:.*)\nlock table "),
-    Rule("DDL of a reader", "The change that waited goes first (schema-changes.md).",
-         "create policy", "ok", "42703",
-         after=r"^alter table (\S+) drop column .*\ncreate policy \S+ on \1 .*\Z"),
-    Rule("snapshot before a rewrite",
-         "PostgreSQL shows such a snapshot an empty table (isolation.md).",
-         "", "", "72000"),
-    Rule("two schema changes",
-         "They exclude each other if their objects are related (schema-changes.md).",
-         "create|alter|drop|truncate|refresh|reindex|grant|revoke|comment", "",
-         "waits for a schema change"),
-    Rule("locked rows", "They count as written (schema-changes.md, locks.md).",
-         "create (unique )?index|create .*trigger|reindex|lock .* share"
-         "|alter table .* (add .*foreign key|(en|dis)able trigger)", "",
-         "waits for a holder of (AccessShareLock, )?RowShareLock(?!,)"),
-    Rule("locked rows", "As above.", "select .* for (update|share)", "",
-         "waits for a (schema change|holder of .*(AccessExclusive| Share)Lock)"),
-    Rule("locked rows", "As above. A node shows FOR UPDATE as a write.",
-         "create (unique )?index|reindex|lock .* share", "",
-         "waits for a holder of [^:]*RowExclusiveLock.*; select [^;]* for update"),
-    Rule("partner of a foreign key",
-         "Its writers count as writers of the changed table (schema-changes.md).",
-         WRITE, "",
-         "waits for a (schema change|holder of AccessExcl)[^:]* foreign key"),
-    Rule("partner of a foreign key", "As above.",
-         "alter table|create (unique )?index|create .*trigger|reindex", "",
-         "waits for a holder of [^:]*Row[^:]* foreign key"),
-    Rule("field of a stored type", "It rewrites tables (schema-changes.md).",
-         "alter type .* (add|drop) attribute", "", "waits for a holder"),
-    Rule("field of a stored type", "As above.", WRITE, "",
-         r"waits for a schema change.*; alter type \S+ (add|drop) attribute"),
-    Rule("column of a stored row type", "As above.", WRITE, "",
-         r"waits for a schema change.*; alter table \S+ drop column",
-         after=ROW_TYPE_COLUMN),
-    Rule("constraint of a domain",
-         "It changes the tables that store the domain (schema-changes.md).",
-         r"alter domain \S+ add", "", "waits for a holder of [^:]*Row"),
-    Rule("constraint of a domain", "As above.", WRITE, "",
-         r"waits for a schema change.*; alter domain \S+ add"),
-    Rule("children of a changed parent", "They change with it (schema-changes.md).",
-         PARENT_CHANGE, "", "waits for a holder of [^:]*Exclusive[^:]* hierarchy"),
-    Rule("children of a changed parent", "As above.", WRITE, "",
-         "waits for a schema change[^:]* hierarchy.*; " + PARENT_CHANGE),
-    Rule("sibling of a written partition",
-         "The parent's change has locked it. In PostgreSQL too, unless the writer has"
-         " had to lock the parent to load its partition's bounds.",
-         "lock ", "ok",
-         r"waits for a holder of AccessExclusiveLock in a hierarchy: .*alter table ",
-         after=r"partition of(?s:.*)\nbegin(?s:.*)\n(insert|copy|update|merge) "),
-    Rule("index on a PL/pgSQL function",
-         "Its rewrite waits for snapshots (schema-changes.md).",
-         r"commit|create .*index .*\bf\d\(", "",
-         "waits for a holder of AccessShareLock[^:,]*: begin isolation",
-         after=r"immutable language plpgsql(?s:.*)\ncreate .*index .*\bf\d\("),
-]
-
 # Two entries of a dump may differ in these parts. `sql` is the entry's type, and
 # `needs` a pattern for a part of PostgreSQL's entry.
 Detail = namedtuple("Detail", "name reason sql pattern needs", defaults=[""])
@@ -476,7 +409,7 @@ def is_collation_of_name(d):
     """In a database with the locale C, text that is computed from a value of type name
     has the default collation instead of "C", which is the same (text.md)."""
     return ((d.what == "catalog pg_attribute" or d.sql == "TABLE")
-            and any(re.search(TYPE_NAME, step.sql) for step in d.steps)
+            and any(re.search(TYPE_NAME, step) for step in d.steps)
             and len({re.sub(r'"(C|default)"| COLLATE pg_catalog."C"', "", text)
                      for text in d[2:4]}) == 1)
 
@@ -486,7 +419,7 @@ def is_lost_comment(d):
     return (not d.theirs and d.ours.startswith("COMMENT ON INDEX")
             and re.search(r"partition by(?s:.*)\ncomment on index(?s:.*)"
                           r"\nalter table .* (type|set expression) ",
-                          "\n".join(step.sql for step in d.steps)))
+                          "\n".join(d.steps)))
 
 
 def accepted(d):
@@ -501,11 +434,10 @@ def accepted(d):
                      and len({re.sub(x.pattern, "", text) for text in d[2:4]}) == 1),
                     None)
     if d.what not in ("error", "warning", "spelling", "user-defined type",
-                      "chosen name", "copied key", "later arrival"):
+                      "chosen name", "copied key"):
         return None
-    script = "\n".join(step.sql for step in d.steps)
-    rules = RULES + SESSION_RULES * any(step.session for step in d.steps)
-    return next((rule.name for rule in rules if rule.what == d.what
+    script = "\n".join(d.steps)
+    return next((rule.name for rule in RULES if rule.what == d.what
                  and re.match(rule.sql, d.sql) and re.match(rule.theirs, d.theirs)
                  and re.match(rule.ours, d.ours)
                  and re.search(rule.after, script, re.M)), None)

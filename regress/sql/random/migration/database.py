@@ -101,30 +101,28 @@ def create_roles(port):
 
 
 class Database:
-    def __init__(self, port, name, sessions, settings=""):
-        self.port, self.name, self.count = port, name, sessions
-        self.settings, self.sessions = f"{SETTINGS}; {settings}", []
+    def __init__(self, port, name):
+        self.port, self.name, self.session = port, name, None
         self.admin = Session(port, "postgres")
         self.version = int(self.admin.value("show server_version_num")) // 10000
         self.create()
 
     def create(self):
-        for session in self.sessions:
-            session.close()
+        if self.session:
+            self.session.close()
         self.admin.must(f"drop database if exists {self.name} with (force)")
         self.admin.must(f"create database {self.name}")
-        self.sessions = [Session(self.port, self.name) for _ in range(self.count)]
+        self.session = Session(self.port, self.name)
         for sql in COMMON:
-            self.sessions[0].must(sql)
+            self.session.must(sql)
 
     def clear(self):
         """Drops what a script has made, and returns the answer to that."""
-        for session in self.sessions:
-            session.unsupported = None
-            if session.state != "I":
-                session.must("rollback")
-            session.must("reset role; reset all; deallocate all; " + self.settings)
-        got = self.sessions[0].run(CLEAR)
+        self.session.unsupported = None
+        if self.session.state != "I":
+            self.session.must("rollback")
+        self.session.must("reset role; reset all; deallocate all; " + SETTINGS)
+        got = self.session.run(CLEAR)
         if got.error:
             self.create()
             self.clear()
@@ -141,19 +139,3 @@ class Database:
                 return False
             time.sleep(1)
         return True
-
-    def is_blocked(self, session):
-        """Waits until the session has answered, or waits for another session."""
-        pause, waited = .01, 0
-        while not session.has_answered(pause):
-            blockers = self.admin.must(
-                f"select unnest(pg_blocking_pids({session.pid}))").rows
-            if any([b"%d" % s.pid] in blockers and s.state != "I"
-                   for s in self.sessions):
-                return True
-            waited, pause = waited + pause, min(pause * 2, 1)
-            if waited > 1 and blockers:
-                return True
-            if waited > PATIENCE:
-                raise TimeoutError("neither an answer nor a blocker")
-        return False

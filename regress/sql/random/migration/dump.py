@@ -37,7 +37,7 @@ def restore(database, entries):
     got = database.clear()
     if got.error:
         return compare("drop schema", got._replace(error=None), got)
-    session = database.sessions[0]
+    session = database.session
     session.must("set search_path = ''; set check_function_bodies = off")
     for sql in entries.values():
         got = session.run(sql)
@@ -70,7 +70,7 @@ def is_same_view(session, d):
 
 
 def differences(postgres, skaidb):
-    if any(session.state != "I" for session in postgres.sessions):
+    if postgres.session.state != "I":
         return
     theirs = dump(postgres)
     try:
@@ -87,9 +87,9 @@ def differences(postgres, skaidb):
     if failed := restore(skaidb, ours):
         yield failed
         return
-    for name, in postgres.sessions[0].must(RELATIONS).rows:
+    for name, in postgres.session.must(RELATIONS).rows:
         sql = f"select * from {name.decode()}"
-        yield compare(sql, postgres.sessions[0].run(sql), skaidb.sessions[0].run(sql))
+        yield compare(sql, postgres.session.run(sql), skaidb.session.run(sql))
     if texts := unequal(theirs, ours):
         # PostgreSQL decides whether two texts have the same meaning.
         theirs = dump(postgres)
@@ -97,5 +97,5 @@ def differences(postgres, skaidb):
             yield failed._replace(what="restore into PostgreSQL")
         else:
             yield from ([d for d in unequal(theirs, dump(postgres))
-                         if not is_same_view(postgres.sessions[0], d)]
+                         if not is_same_view(postgres.session, d)]
                         or [texts[0]._replace(what="spelling")])

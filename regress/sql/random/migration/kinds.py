@@ -89,16 +89,14 @@ def kind(d):
     """The commands of its shrunk script tell the kind of a silent difference."""
     if not is_silent(d):
         return symptom(d)
-    commands = {command(step.sql) for step in d.steps} - {
+    commands = {command(step) for step in d.steps} - {
         "create table", "insert", "copy", "select", "\\!"}
     return f"{symptom(d)} after {', '.join(sorted(commands)) or 'create table'}"
 
 
 def report(d):
-    several = any(step.session for step in d.steps)
-    lines = [f"/* {'ABC'[s.session]} */ " * several + s.sql
-             + ";" * (not s.sql.endswith(("\\.", "pg_dump"))) for s in d.steps]
-    notes = [f"at: {d.sql}"] * (not d.steps or d.sql != d.steps[-1].sql)
+    lines = [s + ";" * (not s.endswith(("\\.", "pg_dump"))) for s in d.steps]
+    notes = [f"at: {d.sql}"] * (not d.steps or d.sql != d.steps[-1])
     theirs, ours = d.theirs.split("\n"), d.ours.split("\n")
     for server, own, other in (("PostgreSQL", theirs, ours), ("skaidb", ours, theirs)):
         notes.append(f"{server}: " + " ".join(s for s in own if s not in other))

@@ -174,13 +174,13 @@ def is_corrupted(session, sql, steps, first_oid):
         return True
     if detached := re.search(r" detach partition (\S+)", sql):
         return session.value(LACKS_FOREIGN_KEY % detached[1]) == "t"
-    if (sql.endswith(" cascade") and any(" set expression " in s.sql for s in steps)
+    if (sql.endswith(" cascade") and any(" set expression " in s for s in steps)
             and session.value(SURPLUS_COLUMN) == "t"):
         return True
     if " set expression " in sql:
         return session.value(LACKS_CHECK) == "t"
     found = RETYPED.match(sql)
-    return (found and any(STORES_ROW.match(step.sql) for step in steps)
+    return (found and any(STORES_ROW.match(step) for step in steps)
             and session.value(HAS_CONSTANT.format(first=first_oid) % found[1]) == "t")
 
 

@@ -5,7 +5,7 @@ fails, the other undoes the statement where it can, so that the script goes on.
 """
 import re
 import subprocess
-from collections import Counter, namedtuple
+from collections import Counter
 
 import pgwire
 
@@ -13,7 +13,6 @@ from . import catalog, dump, names, oracle
 from .database import SCHEMAS, Database, Session
 from .kinds import Difference, compare, failure, is_data, is_query
 
-Step = namedtuple("Step", "session sql")
 DUMP = r"\! pg_dump"
 CONTROL = re.compile(r"begin|commit|rollback|savepoint|release")
 OUTSIDE_BLOCKS = re.compile(r"vacuum|create index concurrently")
@@ -32,33 +31,30 @@ class Diverged(Exception):
 
 
 class Pair:
-    sessions = 1
-    postgres_settings = ""
-
     def __init__(self, ports, name, shards):
         self.connect_postgres(ports[0], name)
-        self.skaidb = Database(ports[1], name, self.sessions)
+        self.skaidb = Database(ports[1], name)
         self.shards, self.scripts, self.lost = shards, 0, False
 
     def connect_postgres(self, port, name):
-        self.postgres = Database(port, name, self.sessions, self.postgres_settings)
-        self.postgres.sessions[0].must(catalog.FUNCTION)
+        self.postgres = Database(port, name)
+        self.postgres.session.must(catalog.FUNCTION)
 
     def prepare(self):
         if not self.scripts:
             self.clear()
         if self.scripts % 10 == 0:
-            self.postgres.sessions[0].must(VACUUM)
+            self.postgres.session.must(VACUUM)
         self.scripts += 1
         for database in (self.postgres, self.skaidb):
-            database.sessions[0].must(SCHEMAS)
-        self.first_oid = self.postgres.sessions[0].value(
+            database.session.must(SCHEMAS)
+        self.first_oid = self.postgres.session.value(
             "select 'app'::regnamespace::oid")
 
     def play(self, script):
         """Calls `script` with empty schemas, and returns the differences."""
         self.steps, self.failed, self.differences = [], set(), []
-        self.counts, self.catalogs = Counter(), {}
+        self.counts, self.objects = Counter(), None
         self.next_split = 25
         try:
             self.prepare()
@@ -75,7 +71,7 @@ class Pair:
                 self.clear()
             else:
                 self.lost = True
-                last = self.steps[-1].sql if self.steps else ""
+                last = self.steps[-1] if self.steps else ""
                 self.note(Difference("no answer", last, "", repr(e)))
         return self.differences
 
@@ -89,29 +85,24 @@ class Pair:
         if difference:
             self.differences.append(difference._replace(steps=tuple(self.steps)))
 
-    def ready(self):
-        """The sessions that can take a statement."""
-        return range(self.sessions)
+    def both(self):
+        return self.postgres.session, self.skaidb.session
 
-    def both(self, session):
-        return self.postgres.sessions[session], self.skaidb.sessions[session]
+    def in_block(self):
+        return self.postgres.session.state != "I"
 
-    def in_block(self, session):
-        return self.postgres.sessions[session].state != "I"
-
-    def catalog(self, session):
-        if session not in self.catalogs:
-            postgres = self.postgres.sessions[session]
-            self.catalogs[session] = catalog.Catalog(
-                postgres.value(f"select objects({self.first_oid})"))
-        return self.catalogs[session]
+    def catalog(self):
+        if not self.objects:
+            self.objects = catalog.Catalog(
+                self.postgres.session.value(f"select objects({self.first_oid})"))
+        return self.objects
 
     def attempt(self, step):
         """PostgreSQL's answer. A failure is undone. A success outside a block stays
         uncommitted, if the statement can run in one."""
-        postgres = self.postgres.sessions[step.session]
-        sql = oracle.as_documented(postgres, step.sql)
-        if self.in_block(step.session):
+        postgres = self.postgres.session
+        sql = oracle.as_documented(postgres, step)
+        if self.in_block():
             if CONTROL.match(sql) and not sql.endswith(" s"):
                 return oracle.with_cause(postgres, sql, postgres.run(sql))
             before, undo = "savepoint trial", UNDO
@@ -134,100 +125,94 @@ class Pair:
             return postgres.run(sql)
         return got._replace(tags=got.tags[:-1]) if after else got
 
-    def ask_skaidb(self, step):
-        return self.skaidb.sessions[step.session].run(step.sql)
-
     def run(self, step, optional=False):
         """Returns whether the step succeeded. An optional step is left out of the
         script if it fails on PostgreSQL."""
-        if step.sql == DUMP:
+        if step == DUMP:
             self.steps.append(step)
             self.counts["dumps"] += 1
             for difference in dump.differences(self.postgres, self.skaidb):
                 self.note(difference)
             return True
         # A shortened script may lack the end of the previous block.
-        if step.sql.startswith("begin") and self.in_block(step.session):
+        if step.startswith("begin") and self.in_block():
             return False
         self.split()
-        chooses = len(self.ready()) == self.sessions and names.CHOOSES.match(step.sql)
-        before = chooses and self.catalog(step.session)
+        before = names.CHOOSES.match(step) and self.catalog()
         done = self.follow(step, self.attempt(step), optional)
         if done and before:
-            if names.adopts_other_key(self.postgres.sessions[step.session], before):
-                self.note(Difference("copied key", step.sql, "", ""))
+            if names.adopts_other_key(self.postgres.session, before):
+                self.note(Difference("copied key", step, "", ""))
                 raise Diverged
-            for d in names.align(*self.both(step.session), step.sql, before,
-                                 self.catalog(step.session)):
+            for d in names.align(*self.both(), step, before, self.catalog()):
                 self.note(d)
-                self.catalogs.clear()
+                self.objects = None
         return done
 
     def follow(self, step, theirs, optional):
         """Runs the step on skaidb, and leaves both servers in the same state."""
-        has_effects = step.sql == "commit" or OUTSIDE_BLOCKS.match(step.sql)
+        has_effects = step == "commit" or OUTSIDE_BLOCKS.match(step)
         if theirs.error and optional and not has_effects:
             return False
-        postgres, skaidb = self.both(step.session)
+        postgres, skaidb = self.both()
         guarded = theirs.error and postgres.state != "I"
-        tentative = skaidb.state == "I" and not CONTROL.match(step.sql)
+        tentative = skaidb.state == "I" and not CONTROL.match(step)
         self.steps.append(step)
         if guarded:
             skaidb.must("savepoint trial")
-        ours = self.ask_skaidb(step)
+        ours = skaidb.run(step)
         undone = guarded and not skaidb.run(UNDO).error
         if tentative and postgres.state != "I":
             postgres.must("rollback" if ours.error else "commit")
             undone = bool(ours.error)
         elif skaidb.state == "E":
-            self.end_block(step.session, "rollback")
+            self.end_block("rollback")
             undone = True
         return self.judge(step, theirs, ours, undone)
 
-    def end_block(self, session, how):
-        self.catalogs.clear()
-        return [connection.run(how) for connection in self.both(session)]
+    def end_block(self, how):
+        self.objects = None
+        return [connection.run(how) for connection in self.both()]
 
     def judge(self, step, theirs, ours, undone):
-        postgres, skaidb = self.both(step.session)
+        postgres, skaidb = self.both()
         self.counts["statements"] += 1
         if theirs.error or ours.error:
             self.counts["failed statements"] += 1
             self.failed.add(step)
-        elif oracle.is_corrupted(postgres, step.sql, self.steps, self.first_oid):
+        elif oracle.is_corrupted(postgres, step, self.steps, self.first_oid):
             raise Diverged
         else:
-            oracle.adjust(postgres, step.sql, self.first_oid)
-        if not (is_data(step.sql) or KEEPS_OBJECTS.match(step.sql)):
-            self.catalogs.clear()
+            oracle.adjust(postgres, step, self.first_oid)
+        if not (is_data(step) or KEEPS_OBJECTS.match(step)):
+            self.objects = None
         if skaidb.unsupported:
-            self.note(Difference("warning", step.sql, "", skaidb.unsupported))
+            self.note(Difference("warning", step, "", skaidb.unsupported))
             skaidb.unsupported = None
-            if is_query(step.sql):
+            if is_query(step):
                 return False
             raise Diverged
-        difference = compare(step.sql, theirs, ours)
+        difference = compare(step, theirs, ours)
         self.note(difference)
         # A missing object would only cause more differences.
         if difference and (difference.what == "rows" or not theirs.error
                            and difference.ours.endswith("does not exist")):
             raise Diverged
         one_failed = bool(theirs.error) != bool(ours.error)
-        if one_failed and not (undone or is_query(step.sql)):
+        if one_failed and not (undone or is_query(step)):
             raise Diverged
         # A failed concurrent build leaves an invalid index only in PostgreSQL.
-        if step.sql.startswith("create index conc") and failure(theirs)[:2] == "22":
+        if step.startswith("create index conc") and failure(theirs)[:2] == "22":
             raise Diverged
         return not (theirs.error or ours.error)
 
     def split(self):
         """Spreads the rows of all tables over the nodes, from time to time."""
-        if (self.shards < 2 or len(self.steps) < self.next_split
-                or any(map(self.in_block, range(self.sessions)))):
+        if self.shards < 2 or len(self.steps) < self.next_split or self.in_block():
             return
         self.next_split = len(self.steps) + SPLIT_EVERY
         # Concurrent requests share the balancer's moves, which take seconds.
-        tables = self.skaidb.sessions[0].must(TABLES).rows
+        tables = self.skaidb.session.must(TABLES).rows
         sessions = [Session(self.skaidb.port, self.skaidb.name) for _ in tables]
         for session, (oid,) in zip(sessions, tables):
             session.start(f"select skaidb.split({int(oid)}::regclass, {self.shards})")

@@ -3,7 +3,7 @@ import random
 
 from . import templates
 from .database import RESET_SEQUENCES
-from .pair import DUMP, Step
+from .pair import DUMP
 from .slots import fill
 from .values import Missing, Values
 
@@ -17,12 +17,11 @@ RELATIONS_MAX = 12
 
 class Script:
     def __init__(self, seed, pair):
-        self.r, self.pair, self.session = random.Random(seed), pair, 0
-        self.values = Values(self.r, lambda: pair.catalog(self.session))
-        self.alone = pair.sessions == 1
+        self.r, self.pair = random.Random(seed), pair
+        self.values = Values(self.r, pair.catalog)
         self.definitions = self.favour(templates.DEFINITIONS)
         self.migrations = self.favour(
-            templates.MIGRATIONS + templates.IDENTITIES * self.alone
+            templates.MIGRATIONS + templates.IDENTITIES
             + templates.MIGRATIONS_17 * (pair.postgres.version >= 17))
 
     def favour(self, choices):
@@ -31,16 +30,16 @@ class Script:
 
     def run(self, sql, optional=False):
         """Returns whether the statement succeeded."""
-        done = self.pair.run(Step(self.session, sql), optional)
+        done = self.pair.run(sql, optional)
         # A write that fails has drawn an undefined number of values.
-        if (not done and self.alone and sql.startswith(("ins", "copy", "merge", "call"))
+        if (not done and sql.startswith(("ins", "copy", "merge", "call"))
                 and self.values.catalog().of_kind("S")):
             self.run(RESET_SEQUENCES % (30 + len(self.pair.steps)))
         return done
 
     def write(self, choices, count=1):
         for _ in range(count * 4):
-            if not count or self.session not in self.pair.ready():
+            if not count:
                 return
             try:
                 statements = fill(self.values, choices).split(" ;; ")
@@ -55,11 +54,11 @@ class Script:
         self.run("select * from notes")
 
     def control_block(self):
-        if not self.pair.in_block(self.session):
+        if not self.pair.in_block():
             # The query takes the snapshot at the same step on both servers.
             self.run(self.r.choice(
                 ["begin"] * 4 + ["begin isolation level repeatable read; select"]
-                + ["begin isolation level serializable"] * self.alone))
+                + ["begin isolation level serializable"]))
         else:
             self.run(self.r.choice(["commit", "commit", "rollback"]))
 
@@ -70,11 +69,11 @@ class Script:
 
     def step(self):
         chance, catalog = self.values.chance, self.values.catalog()
-        if chance(.08 if self.alone else .2):
+        if chance(.08):
             self.control_block()
-        elif self.pair.in_block(self.session) and chance(.12):
+        elif self.pair.in_block() and chance(.12):
             self.write(templates.IN_BLOCK)
-        elif self.alone and chance(.05):
+        elif chance(.05):
             self.as_role()
         elif len(catalog.of_kind("rp")) < 2:
             self.write(templates.TABLES)
@@ -83,19 +82,16 @@ class Script:
             self.write(*self.r.choices(
                 [templates.TYPES, templates.TABLES, self.definitions, self.migrations,
                  templates.WRITES, templates.READS, templates.CATALOGS],
-                [2, 2 * room, 6 + 6 * room, 22, 32, 28, 2 * self.alone]))
+                [2, 2 * room, 6 + 6 * room, 22, 32, 28, 2]))
 
     def play(self):
         self.write(templates.TYPES, self.r.randint(1, 6))
-        self.write(templates.TABLES, 3 if self.alone else 2)
+        self.write(templates.TABLES, 3)
         self.write(self.definitions, 5)
         self.write(templates.INSERTS, 8)
-        sessions = self.r.randint(2, 3)
         while len(self.pair.steps) < STATEMENTS:
-            self.session = self.r.choice([s for s in self.pair.ready() if s < sessions])
             self.step()
-        while blocks := list(filter(self.pair.in_block, self.pair.ready())):
-            self.session = blocks[0]
+        if self.pair.in_block():
             self.run("commit")
         self.read_all()
         if self.values.chance(DUMPED):

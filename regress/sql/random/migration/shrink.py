@@ -17,9 +17,9 @@ def related(steps, names, widely):
     mention such an object in any place."""
     kept, names = [], set(names)
     for step in reversed(steps):
-        used = NAME.findall(step.sql)
+        used = NAME.findall(step)
         links = re.search(r"rename to|partition |inherit|index|references|note\(|###",
-                          step.sql)
+                          step)
         if not used or names.intersection(used if widely or links else used[:1]):
             kept.append(step)
             names.update(used)
@@ -29,14 +29,13 @@ def related(steps, names, widely):
 def committed(steps):
     """The steps without the blocks that were rolled back, and without the bounds of
     those that were committed."""
-    dropped, began = set(), {}
-    for at, (session, sql) in enumerate(steps):
+    dropped, first = set(), None
+    for at, sql in enumerate(steps):
         if sql.startswith("begin"):
-            began[session] = at
-        elif sql in ("commit", "rollback") and session in began:
-            first = began.pop(session)
-            dropped.update([first, at] if sql == "commit" else (
-                i for i in range(first, at + 1) if steps[i].session == session))
+            first = at
+        elif sql in ("commit", "rollback") and first is not None:
+            dropped.update([first, at] if sql == "commit" else range(first, at + 1))
+            first = None
     return [step for at, step in enumerate(steps) if at not in dropped]
 
 
@@ -53,7 +52,7 @@ class Shrinker:
         self.tried.add(steps)
         # A step that fails because another was removed goes with it.
         found = self.pair.replay(steps, set(steps) - self.failed - {steps[-1]})
-        self.budget -= 5 + len(self.pair.steps) + DUMP_COST * (steps[-1].sql == DUMP)
+        self.budget -= 5 + len(self.pair.steps) + DUMP_COST * (steps[-1] == DUMP)
         for difference in found:
             if symptom(difference) == symptom(self.best):
                 self.best = difference
@@ -62,17 +61,17 @@ class Shrinker:
 
     def guess(self):
         best, failed = self.best, self.failed
-        names = NAME.findall(" ".join([best.steps[-1].sql, *best[1:4]]))
+        names = NAME.findall(" ".join([best.steps[-1], *best[1:4]]))
         guesses = [
-            lambda steps: [s for s in steps if not is_query(s.sql) and s not in failed],
+            lambda steps: [s for s in steps if not is_query(s) and s not in failed],
             committed,
             lambda steps: [s for s in steps if not re.match(
-                r"(re)?set (role|constr)|close|release|prepare|grant|comment", s.sql)],
+                r"(re)?set (role|constr)|close|release|prepare|grant|comment", s)],
             lambda steps: related(steps, names, True),
             lambda steps: related(steps, names, False),
-            lambda steps: [s for s in steps if not is_data(s.sql)],
+            lambda steps: [s for s in steps if not is_data(s)],
             lambda steps: [s for s in steps
-                           if re.match(r"create (unl|table|type|domain)", s.sql)]]
+                           if re.match(r"create (unl|table|type|domain)", s)]]
         # The boldest combination comes first, since its replay is the cheapest.
         candidates = [best.steps[:-1]]
         for guess in guesses:

@@ -1,0 +1,1 @@
+"""The parts of schedules.py; README.md describes them."""

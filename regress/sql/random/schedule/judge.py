@@ -1,0 +1,143 @@
+"""Searches for replays on PostgreSQL that explain a history; see README.md."""
+import heapq
+import itertools
+from collections import namedtuple
+
+from .findings import Finding, of_claim, of_mismatch
+from .model import PROBE, sees_locks
+from .reads import is_change
+from .replay import Plan, Replay, claims
+
+SERIAL_ORDERS = 120
+# A search ends after so many replays, and follows no plan that `depth` successive
+# variations have not improved.
+Effort = namedtuple("Effort", "replays depth")
+USUAL, THOROUGH = Effort(12, 1), Effort(100, 3)
+
+
+class Verdict:
+    """`findings` has at most the first unconfirmed claim and one wrong answer.
+    `undefined` is the reason if the answers could not be judged."""
+
+    def __init__(self, oracle, schedule, history, effort):
+        self.oracle, self.schedule, self.history = oracle, schedule, history
+        self.replays, self.findings, self.undefined = [], [], None
+        self.open = claims(history)
+        if history.hung:
+            self.findings = [Finding("hangs", history.hung, "", "", schedule, history)]
+            return
+        self.search(effort)
+        self.conclude()
+
+    def best(self):
+        return max(self.replays, key=progress)
+
+    def first_open_claim(self):
+        """A claim after the first wrong answer has had no chance of a confirmation."""
+        mismatch = self.best().mismatch
+        return next((c for c in self.open if not mismatch or c.tick < mismatch.tick),
+                    None)
+
+    def search(self, effort):
+        """Best first: the plans that come from the replay that got furthest."""
+        heap, seen, order = [((), 0, 0, Plan())], {Plan()}, itertools.count(1)
+        while heap and len(self.replays) < effort.replays:
+            _, _, vain, plan = heapq.heappop(heap)
+            if self.replays and not self.is_promising(plan):
+                continue
+            before = self.replays and (progress(self.best()), len(self.open))
+            replay = Replay(self.oracle, self.schedule, self.history, plan)
+            self.replays.append(replay)
+            self.open = [c for c in self.open if c not in replay.confirmed]
+            if not self.best().mismatch and not self.open:
+                return
+            vain = vain + 1 if before == (progress(self.best()), len(self.open)) else 0
+            key = (vain, *(-n for n in progress(replay)), -len(replay.confirmed))
+            for other in variations(replay) if vain < effort.depth else ():
+                if other not in seen:
+                    seen.add(other)
+                    heapq.heappush(heap, (key, next(order), vain, other))
+
+    def is_promising(self, plan):
+        """Once the answers are explained, only a plan that differs before the first
+        open claim can help, and its waiting statements must have arrived by then."""
+        if self.best().mismatch:
+            return True
+        tick, events = self.open[0].tick, self.history.events
+        changed = [*dict(plan.starts), *plan.first]
+        return (any(at < tick for at in changed)
+                and not any(tick < start <= events[at].ended and at <= tick
+                            for at, start in plan.starts))
+
+    def conclude(self):
+        best, claim = self.best(), self.first_open_claim()
+        if claim:
+            self.findings.append(of_claim(claim, self.replays))
+        if best.mismatch:
+            self.undefined = next((r.undefined for r in self.replays if r.undefined),
+                                  None)
+            if claim and any(sees_locks(e.sql) for e in self.history.events
+                             if e.session != PROBE and e.tick <= best.mismatch.tick):
+                self.undefined = "the effect of an earlier finding"
+            if not self.undefined:
+                self.findings.append(of_mismatch(best))
+        elif not self.is_serializable():
+            self.findings.append(Finding("not serializable", None, "", "",
+                                         self.schedule, self.history))
+
+    def is_serializable(self):
+        """If all committed transactions are SERIALIZABLE, a serial order of them must
+        give their answers and the final rows."""
+        blocks = [e.block for e in self.history.events
+                  if e.session != PROBE and not e.in_block and not e.error
+                  and e.answer.tags != ["ROLLBACK"]]
+        if len(blocks) < 2 or any(
+                e.level != "serializable" or e.error or sees_locks(e.sql)
+                or is_change(e.sql) for b in blocks for e in b):
+            return True
+        orders = itertools.islice(itertools.permutations(blocks), SERIAL_ORDERS)
+        return any(map(self.runs_serially, orders))
+
+    def runs_serially(self, blocks):
+        self.oracle.prepare(self.schedule)
+        for event in itertools.chain(*blocks):
+            got = self.oracle.run(0, event.sql)
+            if (got.tags, got.rows) != (event.answer.tags, event.answer.rows):
+                self.oracle.abandon([])
+                return False
+        return sorted(self.oracle.state()) == sorted(self.history.state)
+
+
+def progress(replay):
+    answered = sum(e.session != PROBE for e in replay.answers)
+    return not replay.mismatch, answered, replay.tick
+
+
+def moved(plan, starts):
+    return plan._replace(starts=frozenset({**dict(plan.starts), **starts}.items()))
+
+
+def variations(replay):
+    """The plans that differ from that of the replay in one of the allowed ways."""
+    plan, mismatch, events = replay.plan, replay.mismatch, replay.history.events
+    for event, blockers, for_row in replay.passes.values():
+        # To pass the writer of a row must not change the statement's own answer.
+        if (for_row and mismatch and mismatch.event is event
+                and event in replay.answers):
+            continue
+        start = replay.start_of(event)
+        for blocker in sorted(blockers):
+            earlier = [e for e in events
+                       if e.session == blocker and replay.start_of(e) < start]
+            for at in reversed(range(len(earlier))):
+                if earlier[at].block is earlier[-1].block:
+                    yield moved(plan, {e.tick: start for e in earlier[at:]})
+    for event in sorted(replay.rivals, key=lambda e: e.tick):
+        if event.tick not in plan.first:
+            yield plan._replace(first=(event.tick, *plan.first))
+    for event in events[:replay.tick + 1]:
+        for start in range(event.ended, replay.start_of(event), -1):
+            if events[start].session != PROBE:
+                yield moved(plan, {event.tick: start})
+    if mismatch and any(" for update" in e.sql and e.session != PROBE for e in events):
+        yield plan._replace(weak=True)

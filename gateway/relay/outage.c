@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/conf.h"
+#include "base/mutate.h"
 #include "gateway/worker/renewal.h"
 #include "gateway/worker/route.h"
 
@@ -53,7 +54,7 @@ gw_outage_cache_state(const struct gw_outage *o)
 
 	if (!timeout)
 		return GW_CACHE_TRUSTED;
-	if (isolated &&
+	if (isolated && !mutate("isolated_cache_trusted") &&
 	    (!o->connected || now_us(o) - o->connected_us >= isolated))
 		return GW_CACHE_ISOLATED;
 	return now_us(o) - o->verified_us < timeout ? GW_CACHE_TRUSTED

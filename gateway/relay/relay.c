@@ -226,15 +226,24 @@ hold_us(const struct gw_relay *r)
 		   : 0;
 }
 
+/* A cache that lacks what this reply has shown is verified only as of the
+ * previous poll, which may be from before an outage. */
 static void
 renew_lease(struct gw_relay *r, uint64_t sent_us)
 {
-	if (gw_catalog_version(r->w->catalog) >= r->required) {
+	uint64_t version = gw_catalog_version(r->w->catalog);
+	uint64_t shown = gw_catalog_shown(r->w->catalog);
+
+	if (version >= r->required) {
 		r->lapsed_us = 0;
-		gw_outage_end(r->outage, sent_us);
+		if (version >= shown || mutate("outage_ends_before_fetch"))
+			gw_outage_end(r->outage, sent_us);
+		else if (r->lease_us)
+			gw_outage_end(
+			    r->outage, r->lease_us - CL_CATALOG_TRUST_US);
 	}
 	r->lease_us = sent_us + CL_CATALOG_TRUST_US;
-	r->required = gw_catalog_shown(r->w->catalog);
+	r->required = shown;
 }
 
 static struct cl_relay_poll

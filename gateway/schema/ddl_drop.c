@@ -446,6 +446,7 @@ check_temporary_tables(const struct dropping *x)
 	struct gw_change *ch = x->ch;
 	const struct cl_object **whole;
 	uint32_t n = 0;
+	bool found;
 
 	if (!x->d->env || x->d->cascade || x->d->kind == CL_DATABASE)
 		return NULL;
@@ -453,7 +454,9 @@ check_temporary_tables(const struct dropping *x)
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->victims[i]->cause.part == CL_SUB_WHOLE)
 			whole[n++] = x->victims[i]->cause.object;
-	if (!gw_temp_users_any(ch->stmt, ch->own, x->d->env, whole, n))
+	TRY(gw_temp_users_find(
+	    ch->stmt, ch->arena, x->d->env, whole, n, &found));
+	if (!found)
 		return NULL;
 	return sql_refuse_or_warn(
 	    ch->arena, x->d->env, in_use(x, GW_TEMP_USER_DETAIL));

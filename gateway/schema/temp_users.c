@@ -1,5 +1,6 @@
 #include "gateway/schema/temp_users.h"
 
+#include "base/mutate.h"
 #include "gateway/schema/users.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/new_refusal.h"
@@ -7,34 +8,46 @@
 #include "sql/print/print_object.h"
 
 /* A program of release 0.5.0 would only get a warning, which is not worth a
- * wait in each change of a table. */
-bool
-gw_temp_users_any(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
-    const struct cl_object *const *objects, uint32_t n)
+ * wait in each change of a table, or a wait for a silent worker. A change of a
+ * table does not wait for that worker here, because skaidb.ddl_wait and
+ * lock_timeout limit its waits. */
+struct err *
+gw_temp_users_find(struct gw_stmt *s, struct arena *a,
+    const struct sql_env *env, const struct cl_object *const *objects,
+    uint32_t n, bool *found)
 {
 	struct gw_user_wait w = {.stmt = s, .arena = a};
-	bool relations;
+	bool refuses, waits = false;
 
-	if (!s->worker->relay || !gw_has_level(s, CL_FEATURE_TEMP_TYPE_USERS))
-		return false;
-	relations = !sql_session_is_for_11(a, env);
+	*found = false;
+	if (!s->worker->relay || !gw_has_level(s, CL_FEATURE_TEMP_TYPE_USERS) ||
+	    mutate("temp_users_unasked"))
+		return NULL;
+	refuses = !sql_session_is_for_11(a, env);
 	for (uint32_t i = 0; i < n; i++) {
 		enum cl_kind kind = objects[i]->kind;
 
 		if (kind == CL_TYPE ||
-		    (relations && (kind == CL_TABLE || kind == CL_VIEW)))
+		    (refuses && (kind == CL_TABLE || kind == CL_VIEW)))
 			gw_users_add(&w,
 			    ex_user_type_id(sql_type_oid(objects[i])),
 			    GW_STORES_TYPE);
+		waits |= refuses && kind == CL_TYPE;
 	}
-	return gw_users_any(&w);
+	if (w.n && waits && !mutate("temp_users_asked_briefly"))
+		return gw_users_ask_all(&w, found);
+	*found = gw_users_any(&w);
+	return NULL;
 }
 
 struct err *
 gw_temp_users_check_retype(struct gw_stmt *s, struct arena *a,
     const struct sql_env *env, const struct cl_object *o)
 {
-	if (!gw_temp_users_any(s, a, env, &o, 1))
+	bool found;
+
+	TRY(gw_temp_users_find(s, a, env, &o, 1, &found));
+	if (!found)
 		return NULL;
 	return sql_refuse_or_warn(a, env,
 	    err_detail(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,

@@ -543,6 +543,24 @@ gw_users_any(struct gw_user_wait *what)
 }
 
 struct err *
+gw_users_ask_all(struct gw_user_wait *what, bool *any)
+{
+	struct gw_stmt *s = what->stmt;
+	const struct cl_relay_sent *sent;
+	struct waiting w;
+
+	TRY(begin_waiting(&w, what));
+	gw_stmt_progress(s);
+	sent = send_letter(s->worker, what->arena, 0, &w.letter,
+	    least(s->end_us, s->deadline_us + CL_RELAY_SILENT_US));
+	if (!sent)
+		return gw_relay_unreached(s, what->arena);
+	gw_stmt_progress(s);
+	*any = sent->n_answers > 0;
+	return NULL;
+}
+
+struct err *
 gw_users_await(struct gw_user_wait *what)
 {
 	struct waiting w;

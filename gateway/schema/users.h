@@ -30,8 +30,12 @@ struct gw_user_wait {
 
 /* Adds uses (enum gw_use) of a relation to those that must end. */
 void gw_users_add(struct gw_user_wait *w, uint32_t oid, unsigned uses);
-/* Returns whether a worker reports a user. Yields. */
+/* Returns whether a worker reports a user; false if any worker is slow to
+ * answer. Yields. */
 bool gw_users_any(struct gw_user_wait *w);
+/* The same, but waits until each worker has answered or has left the roster.
+ * Fails with 57014 or 57P03. */
+struct err *gw_users_ask_all(struct gw_user_wait *w, bool *any);
 /* Waits for the present users, while new ones come and go. Fails with 55P03,
  * 40P01, 57014 or 57P03. */
 struct err *gw_users_await(struct gw_user_wait *w);

@@ -523,8 +523,13 @@ open_once(struct gw_session *s, struct gw_portal *p)
 		p->run->snapshot->renewable =
 		    !pr->utility && p->run->restarts < TABLE_RESTARTS_MAX;
 	p->run->opened = true;
-	if (pr->utility)
-		return run_command(s, p);
+	gw_temp_note_fields(s->temp, p->plan->catalog);
+	if (pr->utility) {
+		TRY(run_command(s, p));
+		if (gw_temp_in_use(s->temp))
+			gw_temp_note_fields(s->temp, gw_txn_catalog(s));
+		return NULL;
+	}
 	p->source = pr->as_of ? gw_travel_source(s, p)
 			      : gw_txn_source(s, p, pr->writes);
 	/* Conditions keep the values that access to past rows was checked with.

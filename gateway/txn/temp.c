@@ -1,6 +1,7 @@
 #include "gateway/txn/temp.h"
 
 #include "base/map.h"
+#include "base/mutate.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/definition.h"
@@ -59,6 +60,9 @@ struct gw_temp {
 	struct gw_temp_fields fields;
 	uint64_t
 	    fields_version; /* of the catalog that the rows have followed */
+	/* The versions of the catalog and of the definitions whose fields were
+	 * noted last. The second is 0 after a rollback of such notes. */
+	uint64_t noted_catalog, noted_definitions;
 };
 
 static void
@@ -551,8 +555,9 @@ forget_dropped_sequences(struct gw_temp *t)
 struct gw_temp_mark
 gw_temp_mark(struct gw_temp *t)
 {
-	struct gw_temp_mark m = {
-	    .transaction = t->committed.transaction, .states = t->n_states};
+	struct gw_temp_mark m = {.transaction = t->committed.transaction,
+	    .states = t->n_states,
+	    .fields = t->fields.n};
 
 	if (t->rows)
 		m.rows = gw_overlay_mark(t->rows);
@@ -569,6 +574,10 @@ gw_temp_cut(struct gw_temp *t, const struct gw_temp_mark *m)
 		struct gw_temp_value *v = map_get(t->values, MAP_KEY(&was->id));
 
 		*v = was->value;
+	}
+	if (t->fields.n > m->fields) {
+		t->fields.n = m->fields;
+		t->noted_definitions = 0;
 	}
 	cut_states(t, m->states);
 	gw_overlay_cut(t->rows, m->rows);
@@ -635,6 +644,22 @@ gw_temp_stores_type(const struct gw_temp *t, uint32_t id)
 		for (size_t at = 0; (o = cl_each(t->states[i], CL_TABLE, &at));)
 			cl_each_need(o, find_type_ev, &x);
 	return x.found;
+}
+
+/* An older catalog may have fields that the rows have already lost. */
+void
+gw_temp_note_fields(struct gw_temp *t, const struct cl_catalog *all)
+{
+	uint64_t version = cl_catalog_version(all);
+
+	if (!gw_temp_in_use(t) || version < t->fields_version ||
+	    (version == t->noted_catalog &&
+		t->version == t->noted_definitions) ||
+	    mutate("temp_fields_noted_late"))
+		return;
+	t->noted_catalog = version;
+	t->noted_definitions = t->version;
+	gw_temp_fields_note(&t->fields, t->arena, definitions(t), all);
 }
 
 void

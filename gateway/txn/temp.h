@@ -45,6 +45,9 @@ void gw_temp_apply(
 /* Whether a temporary table stores the type that has this id in its OID, now or
  * after a rollback. Does not yield. */
 bool gw_temp_stores_type(const struct gw_temp *t, uint32_t id);
+/* Notes the fields that the tables store by the catalog `all` (temp_fields.h).
+ * That must precede each write, and follow each change of a definition. */
+void gw_temp_note_fields(struct gw_temp *t, const struct cl_catalog *all);
 /* Gives the stored records the fields of the newest catalog (temp_fields.h),
  * for good. So it does nothing once the transaction has changed a temporary
  * object, and the caller must hold no mark. May yield. */
@@ -56,7 +59,7 @@ void gw_temp_discard(struct gw_temp *t);
 
 struct gw_temp_mark {
 	uint64_t transaction;
-	uint32_t states;
+	uint32_t states, fields;
 	struct gw_overlay_mark rows;
 };
 struct gw_temp_mark gw_temp_mark(struct gw_temp *t);

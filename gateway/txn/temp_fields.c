@@ -15,6 +15,7 @@
 struct gw_temp_field {
 	uint32_t table, column;
 	uint32_t type, id, field_type;
+	bool added; /* to the type later, so that older rows lack it */
 };
 
 /* The result has no columns unless the type is a row type or an array of one.
@@ -40,20 +41,25 @@ live_column(const struct cl_table *t, uint32_t id)
 	return NULL;
 }
 
+/* A type gains fields only at its end, and with higher ids. */
 static void
 note_type(struct gw_temp_fields *f, struct arena *a, const struct cl_catalog *c,
     struct gw_temp_field x)
 {
 	const struct cl_table shape = shape_of(c, x.type);
+	uint32_t last = 0;
 
 	for (uint32_t i = 0; shape.n_columns && i < f->n; i++)
 		if (f->items[i].table == x.table &&
 		    f->items[i].column == x.column &&
 		    ex_user_type_id(f->items[i].type) ==
-			ex_user_type_id(x.type))
-			return;
+			ex_user_type_id(x.type) &&
+		    f->items[i].id > last)
+			last = f->items[i].id;
+	x.added = last > 0;
 	for (uint32_t i = 0; i < shape.n_columns; i++) {
-		if (!sql_column_visible(&shape.columns[i]))
+		if (!sql_column_visible(&shape.columns[i]) ||
+		    (x.added && shape.columns[i].id <= last))
 			continue;
 		x.id = shape.columns[i].id;
 		x.field_type = shape.columns[i].type;
@@ -68,23 +74,34 @@ note_column(struct gw_temp_fields *f, struct arena *a,
     const struct cl_catalog *c, const struct cl_table *t,
     const struct cl_column *column)
 {
-	uint32_t first = f->n;
-
 	note_type(f, a, c,
 	    (struct gw_temp_field){t->id, column->id, .type = column->type});
-	for (uint32_t i = first; i < f->n; i++) {
+	for (uint32_t i = 0; i < f->n; i++) {
 		struct gw_temp_field nested = f->items[i];
 
+		if (nested.table != t->id || nested.column != column->id)
+			continue;
 		nested.type = nested.field_type;
 		note_type(f, a, c, nested);
 	}
 }
 
 void
-gw_temp_fields_update(struct gw_temp_fields *f, struct arena *a,
+gw_temp_fields_note(struct gw_temp_fields *f, struct arena *a,
     const struct cl_catalog *temp, const struct cl_catalog *all)
 {
 	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(temp, CL_TABLE, &at));)
+		for (uint32_t i = 0; i < o->u.table.n_columns; i++)
+			note_column(
+			    f, a, all, &o->u.table, &o->u.table.columns[i]);
+}
+
+void
+gw_temp_fields_update(struct gw_temp_fields *f, struct arena *a,
+    const struct cl_catalog *temp, const struct cl_catalog *all)
+{
 	uint32_t kept = 0;
 
 	for (uint32_t i = 0; i < f->n; i++)
@@ -92,10 +109,7 @@ gw_temp_fields_update(struct gw_temp_fields *f, struct arena *a,
 			f->items[i].column))
 			f->items[kept++] = f->items[i];
 	f->n = kept;
-	for (size_t at = 0; (o = cl_each(temp, CL_TABLE, &at));)
-		for (uint32_t i = 0; i < o->u.table.n_columns; i++)
-			note_column(
-			    f, a, all, &o->u.table, &o->u.table.columns[i]);
+	gw_temp_fields_note(f, a, temp, all);
 }
 
 /* ---- following a change ---- */
@@ -226,7 +240,7 @@ is_in_a_key(const struct following *x, struct arena *a)
 	       sql_part_key_reads(a, t, arena_cstr(a, x->column->name));
 }
 
-/* Whether the type of f has more fields than were noted. */
+/* Whether the type of f has more fields than the oldest rows. */
 static bool
 has_grown(const struct following *x, const struct gw_temp_field *f)
 {
@@ -234,7 +248,8 @@ has_grown(const struct following *x, const struct gw_temp_field *f)
 	uint32_t noted = 0;
 
 	for (uint32_t i = 0; i < x->fields->n; i++)
-		noted += is_of_type(x, &x->fields->items[i], f->type);
+		noted += is_of_type(x, &x->fields->items[i], f->type) &&
+			 !x->fields->items[i].added;
 	return count_fields(&shape) > noted;
 }
 
@@ -307,7 +322,9 @@ bool
 gw_temp_fields_have(const struct gw_temp_fields *f, uint32_t id)
 {
 	for (uint32_t i = 0; i < f->n; i++)
-		if (ex_user_type_id(f->items[i].type) == id)
+		if (ex_user_type_id(f->items[i].type) == id ||
+		    (ex_type_kind(f->items[i].field_type) != EX_KIND_BUILTIN &&
+			ex_user_type_id(f->items[i].field_type) == id))
 			return true;
 	return false;
 }

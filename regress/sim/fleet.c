@@ -474,6 +474,7 @@ start_siblings(struct fleet_gateway *g)
 	struct world *w = g->worker->world;
 	struct gw_share *share = gw_share_new(w->arena, world_post);
 
+	g->share = share;
 	gw_catalog_use_share(g->worker->catalog, share);
 	for (size_t i = 0; i < sizeof g->siblings / sizeof *g->siblings; i++) {
 		g->siblings[i] = gw_worker_new(w, g->worker->conf, 0, 1);

@@ -102,6 +102,7 @@ struct fleet_gateway {
 	struct sim_host *host;
 	struct gw_worker *worker;
 	struct gw_worker *siblings[2]; /* with conf.shares_catalog */
+	struct gw_share *share;        /* likewise */
 	uint64_t down_us;
 };
 

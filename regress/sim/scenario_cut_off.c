@@ -1,5 +1,6 @@
 /* Scripts (script.h) in which a gateway loses the catalog leader. */
 #include "gateway/relay/relay.h"
+#include "gateway/worker/catalog_share.h"
 #include "regress/sim/ledger.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
@@ -7,6 +8,8 @@
 
 #define MS       SCRIPT_MS
 #define ATTEMPTS 4u
+/* The default of isolated_cache_timeout. */
+#define ISOLATED_US (15000 * MS)
 
 /* ---- a snapshot between a migration's commit and its publication ---- */
 
@@ -178,5 +181,119 @@ const struct scenario scenario_cut_off = {
     .setup = setup,
     .work = work,
     .check = check,
+    .apart = true,
+};
+
+/* ---- privileges at an isolated gateway ---- */
+
+/* Returns NULL if the second gateway refuses the role. */
+static struct sim_pg *
+log_in(struct script *s)
+{
+	struct world *w = s->client->world;
+	const char *why;
+
+	return sim_pg_connect(w, s->fleet->gateways[1].addr, "app", "postgres",
+	    world_mono_us(w) + 10000 * MS, &why);
+}
+
+static void
+expect_no_login(struct script *s, const char *when)
+{
+	struct sim_pg *pg = s->abandoned ? NULL : log_in(s);
+
+	if (!pg)
+		return;
+	run_fail(s->client->run, "a NOLOGIN role logged in %s", when);
+	sim_pg_close(pg);
+}
+
+static void
+expect_no_access(struct script *s, struct script_session *app, const char *when)
+{
+	struct sim_pg_result r;
+	uint64_t started;
+
+	/* Without its connection, the session would log in as postgres. */
+	s->abandoned |= !app->client.pg;
+	if (!s->abandoned &&
+	    client_query(&app->client, &r, &started, "SELECT 1") &&
+	    r.status == SIM_PG_OK)
+		run_fail(s->client->run, "old privileges were used %s", when);
+	expect_no_login(s, when);
+}
+
+static void
+revoked_while_isolated(struct script *s)
+{
+	struct script_session *admin = script_at_first_gateway(s);
+	struct script_session *app = script_session(s);
+	const struct fleet_gateway *g = &s->fleet->gateways[1];
+	struct gw_sharer builder = {0};
+
+	script_run(s, admin, "ALTER ROLE app LOGIN");
+	app->client.pg = log_in(s);
+	s->abandoned |= !app->client.pg;
+	script_run(s, app, "SELECT 1");
+	script_isolate(s, true);
+	script_run(s, admin, "ALTER ROLE app NOLOGIN");
+	client_sleep(s->client, ISOLATED_US);
+	expect_no_access(s, app, "after isolated_cache_timeout");
+	/* The relay answers again, while another worker builds the catalog. */
+	s->abandoned |= gw_share_claim(g->share, &builder,
+			    gw_catalog_version(g->worker->catalog),
+			    false) != GW_CLAIM_GRANTED;
+	script_isolate(s, false);
+	client_sleep(s->client, 4000 * MS);
+	expect_no_access(s, app, "before the catalog had arrived");
+	gw_share_release(g->share, &builder, NULL);
+	script_run(s, app, "SELECT 1");
+	expect_no_login(s, "after the outage");
+}
+
+static void
+isolated_shape(struct fleet_conf *f)
+{
+	script_shape(f);
+	f->shares_catalog = true;
+	f->beat_us = 100 * MS;
+}
+
+static void
+isolated_setup(struct client *c)
+{
+	struct sim_pg_result r;
+
+	script_setup(c);
+	(void)client_insist(c, &r, "CREATE ROLE app");
+}
+
+static void
+isolated_work(struct client *c)
+{
+	script_insist(
+	    c, "revoked_while_isolated", revoked_while_isolated, ATTEMPTS);
+	while (c->run->phase == RUN_WORK)
+		client_sleep(c, 1000 * MS);
+}
+
+static void
+isolated_check(struct client *c)
+{
+	struct sim_pg_result r;
+
+	(void)client_insist(c, &r, "DROP ROLE IF EXISTS app");
+}
+
+const struct scenario scenario_isolated = {
+    .name = "isolated",
+    .claim = "an isolated gateway honours revoked access only for its timeout",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = MS,
+    .shape = isolated_shape,
+    .setup = isolated_setup,
+    .work = isolated_work,
+    .check = isolated_check,
     .apart = true,
 };

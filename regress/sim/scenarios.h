@@ -81,6 +81,7 @@ extern const struct scenario scenario_load_takeover;
 extern const struct scenario scenario_witness_crash;
 extern const struct scenario scenario_notify;
 extern const struct scenario scenario_definitions;
+extern const struct scenario scenario_isolated, scenario_temp_types;
 extern const struct scenario scenario_sequence;
 extern const struct scenario scenario_predicted_keys;
 extern const struct scenario scenario_assumed_values, scenario_attached_draw;

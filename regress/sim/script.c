@@ -176,6 +176,15 @@ gate_ev(void *arg, struct sim_host *from, struct sim_host *to, struct str frame)
 }
 
 void
+script_isolate(struct script *s, bool cut)
+{
+	const struct fleet *f = s->fleet;
+
+	for (uint32_t i = 0; i < SCRIPT_NODES; i++)
+		sim_net_block(f->gateways[1].host, f->nodes[i].host, cut);
+}
+
+void
 script_hurry(struct script *s, uint32_t node, int64_t ahead_ms)
 {
 	s->held.from = node;

@@ -114,6 +114,8 @@ void script_create(
  * allows time for the move. */
 void script_move(struct script *s, uint32_t first, uint32_t n);
 
+/* Drops all that the second gateway sends to the nodes, or ends that. */
+void script_isolate(struct script *s, bool cut);
 /* Sets a node's clock ahead, unnoticed by the other nodes. */
 void script_hurry(struct script *s, uint32_t node, int64_t ahead_ms);
 /* Polls until `met`, and abandons the script if that takes longer. */

@@ -49,3 +49,44 @@ alter table t drop n;
 \! psql -Xq -c 'drop type mood cascade'
 alter table t drop m;
 select * from t where id = 1;
+
+-- Fields count from the statement that stores them, not from its commit.
+create type early as (a int, b int);
+create type holder as (e early);
+begin;
+create temp table fresh as select row((1, 2)::early)::holder h;
+\! psql -Xq -v VERBOSITY=sqlstate -c 'alter type early alter attribute b type text' -c 'alter type early drop attribute a'
+commit;
+table fresh;
+begin;
+delete from fresh;
+\! psql -Xq -c 'alter type early add attribute c int'
+savepoint s;
+insert into fresh values (row((3, 4)::early));
+rollback to s;
+insert into fresh values (row((5, 6)::early));
+commit;
+\! psql -Xq -c 'alter type early drop attribute c, add attribute d int'
+table fresh;
+-- Older rows gain a field that the session has stored in the meantime.
+begin;
+insert into fresh values (null);
+\! psql -Xq -c 'alter type early add attribute e int'
+insert into fresh values (row((7, 8, 9)::early));
+commit;
+select h from fresh order by 1;
+-- The session's own changes are rolled back with their fields.
+begin;
+create temp table own (e early unique);
+insert into own values ((1, 2, 3));
+savepoint s;
+alter type early drop attribute b, add attribute f int;
+table own;
+rollback to s;
+commit;
+table own;
+-- A temporary type can stand between the table and the type.
+create type colour as enum ('red');
+create type pg_temp.painted as (c colour);
+create temp table wall (p pg_temp.painted);
+\! psql -Xq -v VERBOSITY=sqlstate -c 'drop type colour'

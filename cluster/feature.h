@@ -324,5 +324,8 @@
 #define CL_FEATURE_OVERRIDABLE_NAMES 12u
 /* A batch of notifications lists the channels of its sender's open commits. */
 #define CL_FEATURE_ANNOUNCED_CHANNELS 12u
+/* Gateways report which locked rows are written, and nodes serve CL_LOCK_AWAIT.
+ */
+#define CL_FEATURE_ROW_HOLDERS 12u
 
 #endif

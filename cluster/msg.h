@@ -273,7 +273,10 @@ enum cl_lock_mode {
 	/* Rows that are not there are not locked, nor waited for. */
 	CL_LOCK_THERE = 2,
 	/* As SKIP, but nothing is locked. */
-	CL_LOCK_PEEK = 3
+	CL_LOCK_PEEK = 3,
+	/* Nothing is locked. Waits until the present holders of conflicting
+	 * locks have released them. From CL_FEATURE_ROW_HOLDERS on. */
+	CL_LOCK_AWAIT = 4
 };
 
 /* Instead of leave.wait_us: has the group that goes on begun at the receiver?

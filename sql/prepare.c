@@ -677,7 +677,7 @@ sql_next(struct sql_cursor *c, struct arena *row, struct val **vals)
 		return NULL;
 	e = c->root ? NULL : start(c->exec, c->prepared, &c->root);
 	if (!e)
-		e = sql_pull(c->root, vals);
+		e = sql_pull_some(c->root, c->exec->asked, vals);
 	if (e) {
 		c->failed = err_copy(c->arena, e);
 		return c->failed;

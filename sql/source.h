@@ -40,7 +40,17 @@ enum sql_row_wait {
 	SQL_ROW_SKIP,   /* what others have locked is not found */
 	SQL_ROW_NOWAIT, /* 55P03 */
 	SQL_ROW_THERE,  /* but not for one that is not there, or not yet */
-	SQL_ROW_PEEK    /* as SKIP, and nothing is locked */
+	SQL_ROW_PEEK,   /* as SKIP, and nothing is locked */
+	/* These two lock nothing either, and need CL_FEATURE_ROW_HOLDERS. */
+	SQL_ROW_AWAIT,  /* waits for the present holder of a conflicting lock */
+	SQL_ROW_WRITERS /* the same, but only if that one has written the row */
+};
+
+/* How the locks of several rows are taken (sql/constraint/lock_order.h). */
+enum sql_lock_order {
+	SQL_IN_KEY_ORDER,   /* table by table */
+	SQL_IN_GIVEN_ORDER, /* row by row */
+	SQL_BACKING_OFF     /* none is held during a wait */
 };
 
 struct ex_program;
@@ -79,13 +89,10 @@ struct sql_read {
 		struct sql_read read;                                          \
 	}
 
-/* For a statement that locks in another order than others do. If a row of its
- * get is locked, the source releases all locks since `mark`, waits for that row
- * and locks it. The get then fails with `waited` set, and can be repeated. */
-struct sql_back_off {
-	uint32_t mark;  /* from sql_source_ops.lock_mark */
-	bool waited;    /* out */
-	struct str row; /* out: that row's key; empty for an index entry */
+/* A moment in the statement, from which on its row locks can be released. */
+struct sql_lock_mark {
+	uint32_t savepoint; /* 0: the source takes no such locks */
+	const void *state;  /* the source's own */
 };
 
 /* How a get locks its rows, and what COMMIT then checks. */
@@ -97,14 +104,20 @@ struct sql_lock_req {
 	bool stays;  /* the rows must still exist at COMMIT */
 	/* The snapshot should precede a wait for one of several keys. */
 	bool early_snapshot;
-	struct sql_back_off *back_off; /* with SQL_ROW_WAIT; or NULL */
+	bool unrecorded; /* the rows do not enter the transaction's read set */
+	/* If not NULL, the get sets *busy and fails where it would wait for a
+	 * lock, or reject a row that is newer than the snapshot. The caller
+	 * then releases the locks that it has taken. */
+	bool *busy;
+	uint64_t holder; /* SQL_ROW_AWAIT: its transaction's age; 0: any */
 };
 
 struct sql_get_req {
 	SQL_READ_MEMBERS;
 	struct sql_lock_req lock;
-	/* With `fresh`: a row that the transaction has written since the
-	 * statement began is not found. */
+	/* The rows were read before, so the key of one that has gone need not
+	 * be locked. With `fresh`, a row that the transaction has written since
+	 * the statement began is not found. */
 	bool untouched;
 	/* On the entries of an exclusion constraint: finds for each key another
 	 * entry that conflicts with it, and returns only its key. */
@@ -210,6 +223,11 @@ struct sql_write {
 	/* DELETE, as half of an update: the row goes to another partition, or
 	 * the same call inserts it under this primary key. */
 	bool leaves;
+	/* With `looked`: if the key is taken, no write of the call is done, and
+	 * the row that has the key does not stay locked. */
+	bool yields;
+	/* Of the call's locks, by `edit`. That of its first write counts. */
+	enum sql_lock_order order;
 	struct str moves_to;
 	enum sql_write_result result; /* out */
 	/* The number of the row's change within the call. Its index entries and
@@ -300,12 +318,17 @@ struct sql_source_ops {
 	 * 40001 if another transaction has changed one. May be NULL. */
 	struct err *(*trace)(struct sql_source *s, struct arena *a,
 	    struct sql_row_trace *rows, size_t n);
-	/* Returns a mark for the locks that are taken from now on, or 0 if a
-	 * get with `lock` takes none. May be NULL, together with the next. */
-	uint32_t (*lock_mark)(
-	    struct sql_source *s, const struct sql_lock_req *lock);
-	/* Releases those locks. The mark stays valid. */
-	void (*unlock_since)(struct sql_source *s, uint32_t mark);
+	/* Returns a mark for gets with `lock`, which lives as long as `a`. May
+	 * be NULL, together with the next. */
+	struct sql_lock_mark (*lock_mark)(struct sql_source *s, struct arena *a,
+	    const struct sql_lock_req *lock);
+	/* Undoes the locks of those gets. The mark stays valid. No row may have
+	 * been written since. */
+	void (*unlock_since)(struct sql_source *s, struct sql_lock_mark mark);
+	/* Takes the locks of n > 0 writes that later calls will carry out.
+	 * Clears *all if a write yields. May be NULL. */
+	struct err *(*lock_writes)(struct sql_source *s, struct arena *a,
+	    struct sql_write *w, size_t n, bool *all);
 	struct err *(*scan_open)(struct sql_source *s, struct arena *a,
 	    const struct sql_scan_req *what, struct sql_scan **out);
 	/* The next row in `a`; *more false at the end. */

@@ -581,6 +581,14 @@ static const struct sample {
 	    .users = &(struct cl_user){1, 2, 3, 1}, .n_users = 1},
 	"01 01000000 0200000000000000 03000000 01"},
     {CL_MSG_USES_GET, &(const struct cl_uses_get){1, 2}, "01 02000000"},
+    {CL_MSG_ROW_HOLDERS_GET,
+	&(const struct cl_row_holders_get){
+	    .table = 1, .keys = &(struct cl_link_key){{"k", 1}}, .n_keys = 1},
+	"01000000 01 016b"},
+    {CL_MSG_ROW_HOLDERS,
+	&(const struct cl_row_holders){
+	    .holders = &(struct cl_row_holder){2, 3, 1}, .n_holders = 1},
+	"01 02000000 0300000000000000 01"},
     {CL_MSG_LINKS_GET,
 	&(const struct cl_links_get){.table = 1,
 	    .column = 2,

@@ -206,6 +206,10 @@ pages_count_rows_and_locks_tell_their_wait(void)
 	    &(struct sample){CL_MSG_LOCK, &(struct cl_lock){.since = 7}, NULL});
 	GOLDEN(&b, "00 0000000000000000 00 00 0000000000000000 00000000 00 "
 		   "0000000000000000 0700000000000000");
+	b = encoded(&(struct sample){CL_MSG_LOCK,
+	    &(struct cl_lock){.mode = CL_LOCK_AWAIT, .holder = 5}, NULL});
+	GOLDEN(&b, "00 0000000000000000 04 00 0000000000000000 00000000 00 "
+		   "0000000000000000 0000000000000000 0500000000000000");
 	b = encoded(&(struct sample){CL_MSG_READ,
 	    &(struct cl_read){
 		.since = &(struct cl_point_time){7}, .n_since = 1},

@@ -398,6 +398,8 @@ gw_source_table_rows(struct sql_source *s, const struct cl_table *t)
 static const struct sql_source_ops source_ops = {
     .get = gw_source_get,
     .trace = gw_forward_trace,
+    .lock_mark = gw_source_lock_mark,
+    .unlock_since = gw_source_unlock_since,
     .scan_open = gw_scan_open_best,
     .scan_next = gw_scan_next,
     .scan_close = gw_scan_close,

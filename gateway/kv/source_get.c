@@ -1,6 +1,6 @@
 /* Rows by their keys: each is asked of the node that is thought to lead its
- * group, until all have answered. Rows that are locked are locked in the order
- * of their keys. */
+ * group, until all have answered. A get that may wait locks its rows in the
+ * order of their keys. */
 #include "gateway/kv/source_int.h"
 
 #include "base/metrics.h"
@@ -22,8 +22,10 @@
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/lock/writers.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/retry.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/constraint/vanished.h"
 
 #include <stdlib.h>
@@ -65,7 +67,7 @@ struct get {
 	const cl_stamp *since; /* by key, for a read of occupants; or NULL */
 
 	struct gw_rowlocks *locks; /* NULL: rows are only read */
-	bool tries;                /* to get all at once: it waits for nobody */
+	bool *busy;                /* as in sql_lock_req */
 	uint64_t lock_until_us;    /* by lock_timeout */
 	uint64_t blocked_us; /* when its wait for locked rows began, or 0 */
 	struct gw_as_of as_of;
@@ -228,6 +230,13 @@ any_history_lost(const struct batch *b, const struct cl_rows *in)
 	return false;
 }
 
+static bool
+keeps_locks(const struct get *g)
+{
+	return g->locks && g->what->lock.wait != SQL_ROW_PEEK &&
+	       g->what->lock.wait != SQL_ROW_AWAIT;
+}
+
 /* A node may answer only the first points, when rows are large. */
 static struct err *
 get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
@@ -261,7 +270,7 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 			b->msg.points[r].slot != b->msg.points[r - 1].slot) &&
 		    batch_group(g, b, r, &to))
 			gw_aim_served(&g->wants[i].aim, l, &to);
-		if (g->locks && g->what->lock.wait != SQL_ROW_PEEK &&
+		if (keeps_locks(g) &&
 		    (g->found[i] ||
 			(b->lock.mode & CL_LOCK_MODE_MASK) == CL_LOCK_WAIT)) {
 			gw_rowlocks_have(g->locks, g->what->table, g->keys[i],
@@ -373,7 +382,9 @@ get_locked(struct get *g, enum cl_refusal why)
 				    "deadlock detected"),
 		    "This transaction was aborted so that the others can "
 		    "proceed. Retry the transaction.");
-	if (g->what->lock.wait == SQL_ROW_NOWAIT || g->tries)
+	if (g->busy)
+		*g->busy = true;
+	if (g->what->lock.wait == SQL_ROW_NOWAIT || g->busy)
 		return ERR(g->arena, ERRCODE_LOCK_NOT_AVAILABLE,
 		    "could not obtain lock on row in relation \"%.*s\"",
 		    STR_FMT(table));
@@ -472,7 +483,10 @@ lock_wait_us(const struct get *g, uint64_t now)
 
 	if (g->what->lock.wait == SQL_ROW_NOWAIT)
 		return 0;
-	if (g->tries)
+	/* Such a caller has yet to see whether it needs the rows at all. */
+	if (g->what->lock.busy && g->what->lock.wait == SQL_ROW_THERE)
+		return 0;
+	if (g->busy)
 		return TRY_US;
 	if (s->deadline_us < s->end_us && s->deadline_us > now) {
 		uint64_t soon = now + (s->deadline_us - now) / 2;
@@ -488,7 +502,21 @@ static const uint8_t lock_modes[] = {
     [SQL_ROW_NOWAIT] = CL_LOCK_WAIT,
     [SQL_ROW_THERE] = CL_LOCK_THERE,
     [SQL_ROW_PEEK] = CL_LOCK_PEEK,
+    [SQL_ROW_AWAIT] = CL_LOCK_AWAIT,
 };
+
+/* A row that was read before may have been deleted during a wait, and a lock on
+ * its key would block the next INSERT. For several rows the node needs a second
+ * read to avoid that, which pays only once the transaction has waited. */
+static uint8_t
+lock_mode(const struct get *g, const struct batch *b)
+{
+	if (g->what->lock.wait == SQL_ROW_WAIT && g->what->untouched &&
+	    (b->msg.n_points == 1 ||
+		g->src->stmt->ops->contended.age == gw_rowlocks_age(g->locks)))
+		return CL_LOCK_THERE;
+	return lock_modes[g->what->lock.wait];
+}
 
 static uint8_t
 lock_flags(const struct get *g)
@@ -562,12 +590,13 @@ batch_send(struct get *g, struct batch *b)
 	b->lock = (struct cl_lock){
 	    .session = str_of(ops->session, sizeof ops->session),
 	    .age = gw_rowlocks_age(g->locks),
-	    .mode = lock_modes[g->what->lock.wait] | lock_flags(g),
+	    .mode = lock_mode(g, b) | lock_flags(g),
 	    .strength = (uint8_t)(g->what->lock.strength - SQL_ROW_KEY_SHARE),
 	    .wait_us = lock_wait_us(g, b->sent_us),
 	    .savepoint = gw_rowlocks_savepoint_now(g->locks),
 	    .points = b->msg.points,
-	    .n_points = b->msg.n_points};
+	    .n_points = b->msg.n_points,
+	    .holder = g->what->lock.holder};
 	if (g->blocked_us && gw_has_level(g->src->stmt, CL_FEATURE_MONITORING))
 		b->lock.waited_us = b->sent_us - g->blocked_us;
 	if (wants_occupants(g))
@@ -656,21 +685,22 @@ locks_of(struct gw_stmt *s, const struct sql_lock_req *lock)
 	return lock->relies || lock->always ? gw_rowlocks_of(s) : s->locks;
 }
 
-/* A speculative pass takes its locks later, all at once. */
-uint32_t
-gw_source_lock_mark(struct sql_source *s, const struct sql_lock_req *lock)
+struct sql_lock_mark
+gw_source_lock_mark(
+    struct sql_source *s, struct arena *a, const struct sql_lock_req *lock)
 {
-	struct gw_stmt *stmt = gw_source_of(s)->stmt;
-	struct gw_rowlocks *locks = locks_of(stmt, lock);
+	struct gw_rowlocks *locks = locks_of(gw_source_of(s)->stmt, lock);
 
-	return locks && !stmt->ops->guesses ? gw_rowlocks_savepoint(locks) : 0;
+	(void)a;
+	return (struct sql_lock_mark){
+	    .savepoint = locks ? gw_rowlocks_savepoint(locks) : 0};
 }
 
 void
-gw_source_unlock_since(struct sql_source *s, uint32_t mark)
+gw_source_unlock_since(struct sql_source *s, struct sql_lock_mark mark)
 {
-	ASSERT(mark);
-	gw_rowlocks_back(gw_source_of(s)->stmt->locks, mark);
+	ASSERT(mark.savepoint);
+	gw_rowlocks_back(gw_source_of(s)->stmt->locks, mark.savepoint);
 }
 
 static void
@@ -737,7 +767,7 @@ get_all(struct get *g)
 	struct err *e;
 
 	get_begin(g);
-	if (g->locks && !g->tries)
+	if (g->locks && !g->busy)
 		gw_lock_wait_begin(&wait, g->src->stmt);
 	e = g->src->retained && !g->locks ? take_retained(g) : NULL;
 	if (g->src->early && !e && !g->locks && g->n == 1 && g->left)
@@ -752,29 +782,6 @@ get_all(struct get *g)
 	}
 	gw_lock_wait_end(&wait, !e);
 	return e;
-}
-
-/* The next `n` from `at` on; *held: somebody has one of them, and none is
- * locked. */
-static struct err *
-get_part(const struct get *all, size_t at, size_t n, bool tries, bool *held)
-{
-	struct gw_rowlocks *locks = all->locks;
-	uint32_t before = gw_rowlocks_savepoint(locks);
-	struct get g = *all;
-	struct err *e;
-
-	g.keys += at;
-	g.rows += at;
-	g.found += at;
-	g.n = g.left = n;
-	g.tries = tries;
-	e = get_all(&g);
-	*held = g.tries && e && err_is(e, ERRCODE_LOCK_NOT_AVAILABLE);
-	if (!*held)
-		return e;
-	gw_rowlocks_back(locks, before);
-	return NULL;
 }
 
 struct placed {
@@ -820,70 +827,52 @@ snapshot_before_wait(const struct get *g)
 		   : NULL;
 }
 
-/* Whoever waits for a row has those before it by key, and none behind it: so
- * there is no circle among statements that want the same rows. All are tried at
- * once; if somebody has one, it is found by halves. */
+struct key_order {
+	struct sql_lock_batch batch;
+	struct get sorted;
+};
+
 static struct err *
-get_in_order(const struct get *all)
+get_part(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
+{
+	struct get g = CONTAINER(b, struct key_order, batch)->sorted;
+	struct err *e;
+
+	g.keys += from;
+	g.rows += from;
+	g.found += from;
+	g.n = g.left = n;
+	g.busy = busy;
+	e = get_all(&g);
+	if (busy && *busy) {
+		struct err *failed = snapshot_before_wait(&g);
+
+		*busy = !failed;
+		return failed ? failed : e;
+	}
+	return e;
+}
+
+/* With one order for all, gets of the same rows do not deadlock. */
+static struct err *
+get_in_key_order(const struct get *all)
 {
 	struct placed *order = NEW_N(all->arena, struct placed, all->n);
-	struct get g = sorted(all, order);
-	size_t some = g.n;
+	struct key_order k = {.sorted = sorted(all, order)};
 
-	for (size_t at = 0; at < g.n;) {
-		bool held;
-
-		if (some > g.n - at)
-			some = g.n - at;
-		TRY(get_part(&g, at, some, some > 1, &held));
-		if (held) {
-			TRY(snapshot_before_wait(&g));
-			some /= 2;
-			continue;
-		}
-		at += some;
-		some = g.n - at;
-	}
-	for (size_t i = 0; i < g.n; i++) {
-		all->rows[order[i].at] = g.rows[i];
-		all->found[order[i].at] = g.found[i];
+	k.batch = (struct sql_lock_batch){.src = &all->src->base,
+	    .arena = all->arena,
+	    .how = all->what->lock,
+	    .order = SQL_IN_GIVEN_ORDER,
+	    .n = all->n,
+	    .lock = get_part};
+	ASSERT(all->src->base.ops->lock_mark);
+	TRY(sql_lock_in_order(&k.batch));
+	for (size_t i = 0; i < all->n; i++) {
+		all->rows[order[i].at] = k.sorted.rows[i];
+		all->found[order[i].at] = k.sorted.found[i];
 	}
 	return NULL;
-}
-
-/* Implements sql_back_off. A binary search finds the row to wait for. */
-static struct err *
-get_or_back_off(const struct get *all)
-{
-	struct sql_back_off *back = all->what->lock.back_off;
-	struct get g;
-	size_t at = 0;
-	bool held;
-
-	TRY(get_part(all, 0, all->n, true, &held));
-	if (!held)
-		return NULL;
-	g = sorted(all, NEW_N(all->arena, struct placed, all->n));
-	for (size_t some = g.n; some > 1;) {
-		size_t half = some / 2;
-
-		TRY(get_part(&g, at, half, true, &held));
-		at += held ? 0 : half;
-		some = held ? half : some - half;
-	}
-	gw_rowlocks_back(g.locks, back->mark);
-	TRY(get_part(&g, at, 1, false, &held));
-	back->waited = true;
-	back->row = g.what->table->index ? STR_NONE : g.keys[at];
-	return sql_lost_race(g.arena);
-}
-
-static struct err *
-get_locking(struct get *g)
-{
-	if (g->n && g->what->lock.back_off)
-		return get_or_back_off(g);
-	return g->n > 1 ? get_in_order(g) : get_all(g);
 }
 
 static bool
@@ -930,10 +919,12 @@ choose_snapshot(struct get *g)
 }
 
 static struct err *
-concurrent_update(struct arena *a)
+concurrent_update(const struct get *g)
 {
+	if (g->busy && keeps_locks(g))
+		*g->busy = true;
 	return err_hint(
-	    ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+	    ERR(g->arena, ERRCODE_SERIALIZATION_FAILURE,
 		"could not serialize access due to concurrent update"),
 	    "Nothing was applied. Retry the transaction.");
 }
@@ -958,12 +949,12 @@ compare_with_snapshot(const struct get *g)
 				: skips || !what->in_snapshot)
 			continue;
 		if (!what->in_snapshot)
-			return concurrent_update(g->arena);
+			return concurrent_update(g);
 		g->rows[i].stamp = 0;
 		TRY(gw_source_get(&g->src->base, g->arena, &then, &g->keys[i],
 		    1, &g->rows[i], &g->found[i]));
 		if (g->found[i])
-			return concurrent_update(g->arena);
+			return concurrent_update(g);
 	}
 	return NULL;
 }
@@ -1067,6 +1058,8 @@ gw_source_get(struct sql_source *s, struct arena *a,
 	bool waits =
 	    what->lock.wait == SQL_ROW_WAIT || what->lock.wait == SQL_ROW_THERE;
 
+	if (waits || what->lock.wait == SQL_ROW_AWAIT)
+		g.busy = what->lock.busy;
 	if (what->conflicts) {
 		memset(found, 0, n * sizeof *found);
 		return gw_conflicts_find(src->stmt, a,
@@ -1078,19 +1071,22 @@ gw_source_get(struct sql_source *s, struct arena *a,
 	for (size_t i = 0; i < n; i++)
 		if (!can_exist(keys[i]))
 			return get_possible(&g);
+	if (what->lock.wait == SQL_ROW_WRITERS)
+		return gw_writers_await(s, a, what, keys, n, rows, found);
 	gw_stmt_progress(src->stmt);
 	g.locks = locks_of(src->stmt, &what->lock);
 	if (g.locks)
 		TRY(gw_confirm_assumed(src->stmt->ops, a));
 	if (g.locks && n && (waits || what->lock.wait == SQL_ROW_SKIP))
 		TRY(gw_table_yield_to_hold(src->stmt, a, what));
-	if (g.locks && what->lock.wait != SQL_ROW_PEEK)
+	if (keeps_locks(&g))
 		TRY(gw_table_register_child(src->stmt, a, what->table->id));
 	if (src->early && !g.locks && n == 1)
 		TRY(gw_early_rows_fetch(src, a, &what->read));
 	if (!g.locks && n)
 		TRY(choose_snapshot(&g));
-	TRY(g.locks && waits ? get_locking(&g) : get_all(&g));
+	TRY(g.locks && waits && n > 1 && !g.busy ? get_in_key_order(&g)
+						 : get_all(&g));
 	if (g.locks)
 		mark_newer(&g);
 	if (g.locks && gw_source_locks_only_key(src->stmt, what))

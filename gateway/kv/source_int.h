@@ -102,9 +102,9 @@ struct err *gw_source_statistics(struct sql_source *s, struct arena *a,
 /* The same from the rows that a scan of any source returns. */
 struct err *gw_source_statistics_here(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, struct sql_term_statistics *stats);
-uint32_t gw_source_lock_mark(
-    struct sql_source *s, const struct sql_lock_req *lock);
-void gw_source_unlock_since(struct sql_source *s, uint32_t mark);
+struct sql_lock_mark gw_source_lock_mark(
+    struct sql_source *s, struct arena *a, const struct sql_lock_req *lock);
+void gw_source_unlock_since(struct sql_source *s, struct sql_lock_mark mark);
 void gw_source_follow(
     struct sql_source *s, struct arena *a, struct sql_links *l);
 bool gw_source_runs_programs(struct sql_source *s, const struct cl_table *t);

@@ -7,6 +7,7 @@
 #include "base/utf8.h"
 #include "cluster/roles.h"
 #include "expr/datetime/datetime.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/session/counting.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
@@ -450,6 +451,51 @@ gw_activity_serve_sequence(struct gw_services *v,
 	}
 	if (used)
 		buf_u8(answer, 1);
+}
+
+/* The write buffer outlasts the commit, and goes together with the locks. */
+static void
+add_holder(struct arena *a, const struct gw_session *s,
+    const struct cl_row_holders_get *m, struct cl_row_holders *out,
+    uint32_t *cap)
+{
+	const struct gw_rowlocks *locks = s->locks ? s->locks : s->ops.locks;
+	const struct gw_overlay *o = s->overlay;
+
+	if (!locks || !gw_rowlocks_writes_table(locks, m->table))
+		return;
+	if (!o && s->nesting.own_source)
+		o = gw_overlay_source_buffer(s->nesting.own_source);
+	for (uint32_t i = 0; i < m->n_keys && out->n_holders < CL_BATCH_MAX;
+	     i++) {
+		struct str key = m->keys[i].key;
+
+		if (gw_rowlocks_granted(locks, m->table, key) <
+		    SQL_ROW_NO_KEY_UPDATE)
+			continue;
+		out->holders = arena_more(
+		    a, out->holders, out->n_holders, cap, sizeof *out->holders);
+		out->holders[out->n_holders++] =
+		    (struct cl_row_holder){i, gw_rowlocks_age(locks),
+			o && gw_overlay_get(o, m->table, key)};
+	}
+}
+
+void
+gw_activity_serve_holders(struct gw_services *v,
+    const struct cl_row_holders_get *m, struct buf *answer)
+{
+	struct cl_row_holders out = {.n_holders = 0};
+	uint32_t cap = 0;
+
+	LIST_FOREACH(n, &v->sessions)
+	{
+		add_holder(answer->arena,
+		    LIST_ENTRY(n, struct gw_activity, link)->session, m, &out,
+		    &cap);
+	}
+	if (out.n_holders)
+		cl_msg_encode(answer, CL_MSG_ROW_HOLDERS, &out);
 }
 
 void

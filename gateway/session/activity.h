@@ -118,6 +118,9 @@ void gw_activity_serve_copies(
 void gw_activity_serve_signal(struct gw_services *v, const struct cl_signal *m);
 void gw_activity_serve_sequence(struct gw_services *v,
     const struct cl_sequence_users *m, struct buf *answer);
+/* Lists the sessions that have locked the rows (gateway/lock/writers.h). */
+void gw_activity_serve_holders(struct gw_services *v,
+    const struct cl_row_holders_get *m, struct buf *answer);
 /* Answers GW_LETTER_JOURNAL unless all writers of the slot's database record
  * their changes. */
 void gw_activity_serve_journal(

@@ -44,6 +44,8 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 		gw_activity_serve_journal(v, msg, answer);
 	else if (kind == CL_MSG_SEQUENCE_USERS)
 		gw_activity_serve_sequence(v, msg, answer);
+	else if (kind == CL_MSG_ROW_HOLDERS_GET)
+		gw_activity_serve_holders(v, msg, answer);
 	else if (kind == CL_MSG_SESSIONS_GET)
 		gw_activity_serve_list(v, msg, answer);
 	else if (kind == CL_MSG_STATEMENTS_GET)

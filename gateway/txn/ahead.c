@@ -155,6 +155,7 @@ struct want {
 	enum sql_row_lock lock;
 	cl_stamp stamp; /* that the row was read with; 0: none */
 	bool absent;    /* the key was read without a lock, and had no row */
+	bool yields;    /* a row that has appeared there must not be locked */
 };
 
 struct wanting {
@@ -184,7 +185,7 @@ want_write(struct wanting *w, const struct sql_write *x)
 	bool touched = gw_overlay_get(w->overlay, x->table->id, x->key) != NULL;
 	enum sql_row_lock has =
 	    gw_rowlocks_has(w->stmt->locks, x->table->id, x->key);
-	struct want want = {x->table, x->key, SQL_ROW_UPDATE, 0, false};
+	struct want want = {x->table, x->key, .lock = SQL_ROW_UPDATE};
 
 	if (x->kind == SQL_UPDATE && x->key_stays)
 		want.lock = SQL_ROW_NO_KEY_UPDATE;
@@ -198,6 +199,8 @@ want_write(struct wanting *w, const struct sql_write *x)
 	if (!touched) {
 		want.stamp = x->stamp;
 		want.absent = x->kind == SQL_INSERT && x->looked;
+		want.yields = want.absent && x->yields &&
+			      gw_has_level(w->stmt, CL_FEATURE_PREDICTED_KEYS);
 	}
 	add_want(w, want);
 }
@@ -208,7 +211,7 @@ want_key(struct wanting *w, const struct cl_table *t, struct str key,
 {
 	if (!gw_overlay_get(w->overlay, t->id, key) &&
 	    gw_rowlocks_has(w->stmt->locks, t->id, key) < lock)
-		add_want(w, (struct want){t, key, lock, 0, false});
+		add_want(w, (struct want){t, key, .lock = lock});
 }
 
 /* ---- asking ---- */
@@ -238,7 +241,8 @@ ask(const struct wanting *w, struct arena *a, struct sql_overlap *overlap)
 	for (uint32_t i = 0; i < w->n; i++)
 		points[i] = (struct gw_point){w->wants[i].table,
 		    w->wants[i].key, w->wants[i].lock, STR_NONE, 0,
-		    w->predicted && w->wants[i].lock > SQL_ROW_KEY_SHARE};
+		    w->wants[i].yields ||
+			(w->predicted && w->wants[i].lock > SQL_ROW_KEY_SHARE)};
 	if (!gw_points_lock(w->stmt, a, points, w->n, overlap))
 		return;
 	for (uint32_t i = 0; i < w->n; i++)

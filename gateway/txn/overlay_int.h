@@ -57,6 +57,8 @@ struct err *gw_overlay_write(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n);
 struct err *gw_overlay_finish(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n);
+struct err *gw_overlay_lock_writes(struct sql_source *s, struct arena *a,
+    struct sql_write *w, size_t n, bool *all);
 
 bool gw_all_done(const struct sql_write *w, size_t n);
 

@@ -26,6 +26,7 @@
 #include "gateway/txn/exclusion.h"
 #include "gateway/txn/guess.h"
 #include "gateway/txn/later_index.h"
+#include "gateway/txn/lock_mark.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/own_rows.h"
@@ -1085,8 +1086,9 @@ static const struct sql_source_ops overlay_ops = {
     .runs_programs = overlay_runs_programs,
     .has_written = overlay_has_written,
     .follow = gw_source_follow,
-    .lock_mark = gw_source_lock_mark,
-    .unlock_since = gw_source_unlock_since,
+    .lock_mark = gw_overlay_lock_mark,
+    .unlock_since = gw_overlay_unlock_since,
+    .lock_writes = gw_overlay_lock_writes,
     .exchange = gw_exchange_open,
     .table_rows = overlay_table_rows,
     .changes_rows = changes_rows,

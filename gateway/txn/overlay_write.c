@@ -3,7 +3,6 @@
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
 #include "cluster/feature.h"
-#include "cluster/pending.h"
 #include "cluster/row.h"
 #include "expr/large.h"
 #include "gateway/kv/commit_path.h"
@@ -17,7 +16,6 @@
 #include "gateway/txn/capture.h"
 #include "gateway/txn/capture_rows.h"
 #include "gateway/txn/commit.h"
-#include "gateway/txn/conflict.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/entry_writes.h"
 #include "gateway/txn/exclusion.h"
@@ -26,12 +24,12 @@
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/lock_only.h"
 #include "gateway/txn/nested_ddl.h"
-#include "gateway/txn/new_parent.h"
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/overwrite.h"
 #include "gateway/txn/rekey.h"
 #include "gateway/txn/series_write.h"
 #include "gateway/txn/stream.h"
+#include "gateway/txn/write_lookup.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/usage.h"
@@ -43,257 +41,6 @@
 #define SAMPLE_KEYS 256u
 
 /* ---- writes ---- */
-
-/* One call's worth. */
-struct writing {
-	struct gw_overlay_source *os;
-	struct arena *arena;
-	struct sql_write *w;
-	size_t n;
-	bool last;
-	bool looked_up; /* its keys, without waiting for the commit */
-	bool rereads;   /* the rows that it replaces, at their leaders */
-	uint64_t first_seq;
-	struct gw_captured *captured; /* or NULL */
-	bool *taken;                  /* inserts whose key the cluster has */
-	bool *changed; /* rows that others changed before they were locked */
-	const struct cl_table *asked; /* deleted from last, ... */
-	bool unfenced;                /* ... and the marks of that change */
-	uint16_t keys_off;
-	const struct cl_table *recent; /* written last, ... */
-	const struct gw_overlay_table
-	    *entry; /* ... and the transaction's entry */
-};
-
-static const struct gw_row_change *
-change_now(const struct writing *wr, const struct sql_write *w)
-{
-	return gw_overlay_get(wr->os->overlay, w->table->id, w->key);
-}
-
-static enum sql_row_lock
-lock_for(const struct sql_write *w)
-{
-	return w->kind == SQL_UPDATE && w->key_stays ? SQL_ROW_NO_KEY_UPDATE
-						     : SQL_ROW_UPDATE;
-}
-
-/* Can both be looked at in one request? A row that moves is locked before its
- * new key, which the holder of the row may be about to insert. */
-static bool
-is_alike(const struct sql_write *x, const struct sql_write *y)
-{
-	return x->table == y->table && lock_for(x) == lock_for(y) &&
-	       (x->table->index ||
-		   (x->kind == SQL_INSERT) == (y->kind == SQL_INSERT));
-}
-
-/* Whether the transaction is known to have locked another version of the row
- * than the one that w was made of, as a subquery with FOR UPDATE does after a
- * wait. */
-static bool
-is_outdated(const struct writing *wr, const struct sql_write *w)
-{
-	const struct gw_row_change *c =
-	    gw_overlay_any(wr->os->overlay, w->table->id, w->key);
-	struct cl_row_head head;
-	struct str row;
-
-	if (c && c->cond == GW_IF_STAMP && c->stamp != w->stamp)
-		return true;
-	return gw_rowlocks_value(
-		   wr->os->src.stmt->locks, w->table, w->key, &row) &&
-	       (!cl_row_head(row, &head) || head.stamp != w->stamp);
-}
-
-/* During a schema change or a table lock, a block locks its first row in a
- * table without a primary key. It then waits instead of failing at COMMIT. */
-static bool
-must_pass_barrier(const struct writing *wr, const struct sql_write *w)
-{
-	const struct gw_stmt *s = wr->os->src.stmt;
-
-	return s->locks && !cl_table_has_key(w->table) &&
-	       (w == wr->w || w[-1].table != w->table) &&
-	       !gw_rowlocks_in_table(s->locks, w->table->id) &&
-	       (cl_pending_any(gw_catalog_now(s->worker->catalog)) ||
-		   gw_gates_show_lock(s, w->table));
-}
-
-static enum sql_row_lock
-lock_held(const struct gw_stmt *s, const struct sql_write *w)
-{
-	enum sql_row_lock has = gw_rowlocks_has(s->locks, w->table->id, w->key);
-	enum sql_row_lock due =
-	    gw_guesses_lock(s->ops->guesses, w->table->id, w->key);
-
-	return has > due ? has : due;
-}
-
-/* An INSERT finds out whether its key is taken; rows that are changed get their
- * locks. What the transaction has touched it has looked at, but it may need a
- * stronger lock now. */
-static bool
-must_look(const struct writing *wr, const struct sql_write *w)
-{
-	const struct gw_rowlocks *locks = wr->os->src.stmt->locks;
-	enum sql_row_lock has;
-	bool touched;
-
-	if (!locks && !wr->rereads && w->kind != SQL_INSERT &&
-	    !sql_unique_is_guard(w))
-		return false;
-	touched = change_now(wr, w) != NULL;
-	has = locks ? lock_held(wr->os->src.stmt, w) : SQL_ROW_FREE;
-	if (wr->rereads)
-		return !touched && w->kind != SQL_INSERT && w->stamp &&
-		       !w->table->index && !wr->changed[w - wr->w];
-	if (sql_unique_is_guard(w))
-		return !touched;
-	if (gw_adds_exclusion(w))
-		return false;
-	if (w->kind == SQL_INSERT && !touched && must_pass_barrier(wr, w))
-		return true;
-	if (w->kind == SQL_INSERT && !touched)
-		/* A random key of 64 bits is not looked for: COMMIT does that.
-		 */
-		return cl_table_has_key(w->table) &&
-		       (!w->looked || (locks && has < SQL_ROW_NO_KEY_UPDATE)) &&
-		       (has || !gw_is_below_new_parent(wr->os->src.stmt,
-				   wr->arena, wr->os->overlay, w));
-	if (!locks || w->table->series.window_us)
-		return false;
-	if (has && !touched && w->stamp && is_outdated(wr, w))
-		return true;
-	return has < lock_for(w) && (has || !touched);
-}
-
-static bool
-any(const bool *found, size_t n)
-{
-	while (n-- > 0)
-		if (found[n])
-			return true;
-	return false;
-}
-
-/* Whether w inserts a key that had a row when the transaction locked it. The
- * lock may have been lost since, and COMMIT cannot take back a false 23505. */
-static bool
-was_taken(const struct writing *wr, const struct sql_write *w)
-{
-	const struct gw_rowlocks *locks = wr->os->src.stmt->locks;
-	struct str row;
-
-	return w->kind == SQL_INSERT && locks &&
-	       gw_rowlocks_value(locks, w->table, w->key, &row) && row.len;
-}
-
-/* Those from w[from] on that are of its table and want its lock, as the cluster
- * has them, locked in a block. What is written is not remembered as read: it
- * has conditions of its own. A key that is taken stays as it is, so that this
- * has to. */
-static struct err *
-look_below(struct writing *wr, size_t from)
-{
-	struct sql_source *cluster = wr->os->cluster;
-	struct gw_reads *reads = wr->os->rules.reads;
-	struct sql_get_req what = {.table = wr->w[from].table,
-	    .lock.strength = lock_for(&wr->w[from])};
-	struct str *keys = arena_alloc_raw(wr->arena, wr->n * sizeof *keys);
-	size_t *at = arena_alloc_raw(wr->arena, wr->n * sizeof *at);
-	struct sql_row *rows;
-	bool *found;
-	size_t n = 0;
-
-	for (size_t i = from; i < wr->n; i++) {
-		if (!is_alike(&wr->w[i], &wr->w[from]) ||
-		    !must_look(wr, &wr->w[i]))
-			continue;
-		/* This makes the leader answer, not the row that was kept. */
-		what.lock.relies |= wr->rereads || was_taken(wr, &wr->w[i]) ||
-				    sql_unique_is_guard(&wr->w[i]);
-		keys[n] = wr->w[i].key;
-		at[n++] = i;
-	}
-	if (!n)
-		return NULL;
-	rows = NEW_N(wr->arena, struct sql_row, n);
-	found = NEW_N(wr->arena, bool, n);
-	TRY(cluster->ops->get(cluster, wr->arena, &what, keys, n, rows, found));
-	/* Whoever has locked a row may be about to give its key up. */
-	if (what.lock.strength == SQL_ROW_UPDATE && any(found, n) &&
-	    !wr->os->src.stmt->locks && gw_rowlocks_of(wr->os->src.stmt))
-		TRY(cluster->ops->get(
-		    cluster, wr->arena, &what, keys, n, rows, found));
-	for (size_t i = 0; i < n; i++) {
-		const struct sql_write *w = &wr->w[at[i]];
-
-		if (change_now(wr, w))
-			continue;
-		if (w->kind == SQL_INSERT)
-			wr->taken[at[i]] = found[i];
-		else if (w->stamp)
-			wr->changed[at[i]] =
-			    !found[i] || rows[i].stamp != w->stamp;
-		else if (sql_unique_is_guard(w))
-			wr->changed[at[i]] = found[i];
-		if (wr->taken[at[i]])
-			TRY(gw_conflict_unseen(
-			    wr->os, wr->arena, w->table, rows[i].stamp));
-		if (wr->taken[at[i]] && reads)
-			TRY(gw_reads_row(
-			    reads, wr->arena, w->table, w->key, rows[i].stamp));
-	}
-	return NULL;
-}
-
-/* The build of an index may fail while a statement writes its entries. */
-static struct err *
-look_unless_abandoned(struct writing *wr, size_t from)
-{
-	struct gw_stmt *s = wr->os->src.stmt;
-	const struct cl_table *t = wr->w[from].table;
-	struct err *e = gw_entries_abandoned(s, s->catalog, t)
-			    ? NULL
-			    : look_below(wr, from);
-
-	if (!e || !s->stale || !gw_entries_refused(s, s->catalog, t))
-		return e;
-	s->stale = false;
-	return NULL;
-}
-
-/* Rows first, then their values: who asked for one after the other would meet
- * others half way. */
-static struct err *
-look_all(struct writing *wr)
-{
-	const struct sql_write **kinds =
-	    NEW_N(wr->arena, const struct sql_write *, wr->n + 1);
-	size_t n = 0;
-
-	if (wr->n)
-		TRY(gw_new_parent_probe(wr->os, wr->arena, wr->w));
-	for (size_t i = 0; i < wr->n; i++) {
-		size_t k = 0;
-
-		while (k < n && !is_alike(kinds[k], &wr->w[i]))
-			k++;
-		if (k < n)
-			continue;
-		kinds[n++] = &wr->w[i];
-		TRY(look_unless_abandoned(wr, i));
-	}
-	/* A row whose lock was lost with its leader may have changed, and taken
-	 * the key or value itself. That is a conflict and not a duplicate. */
-	wr->rereads = any(wr->taken, wr->n) && !mutate("duplicate_of_own_row");
-	for (size_t k = 0; wr->rereads && k < n; k++)
-		TRY(look_below(wr, (size_t)(kinds[k] - wr->w)));
-	wr->rereads = false;
-	wr->looked_up = true;
-	return NULL;
-}
 
 static bool
 has_changes(struct gw_overlay *o, uint32_t table)
@@ -639,7 +386,7 @@ needs_unshared(const struct gw_stmt *s, const struct sql_write *w,
 	    (old && (old->unshared || gw_change_deletes(old)));
 
 	return changes_key && !w->table->index &&
-	       (!s->locks || lock_held(s, w) < SQL_ROW_UPDATE) &&
+	       (!s->locks || gw_write_lock_held(s, w) < SQL_ROW_UPDATE) &&
 	       gw_has_level(s, CL_FEATURE_IMPLIED_LOCKS) &&
 	       !mutate("key_change_shared");
 }
@@ -724,9 +471,9 @@ look_early(struct writing *wr)
 
 	if (os->rules.applied != GW_AT_ITS_END || os->src.stmt->locks ||
 	    wr->n < BULK_WRITES || wr->w[0].whole)
-		return look_all(wr);
+		return gw_writes_look_up(wr);
 	sample.n = os->wrote ? 0 : SAMPLE_KEYS;
-	return look_all(&sample);
+	return gw_writes_look_up(&sample);
 }
 
 /* Whether the call changes a row that the backfill of an index may reach. */
@@ -758,7 +505,7 @@ look_locked(struct writing *wr)
 	struct err *e;
 
 	s->locks = s->atomic_locks;
-	e = look_all(wr);
+	e = gw_writes_look_up(wr);
 	s->locks = before;
 	return e;
 }
@@ -841,19 +588,47 @@ confirm_conflict(struct writing *wr)
 						 : run_again(os, wr->arena);
 }
 
+static struct writing
+writing_of(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
+    size_t n)
+{
+	return (struct writing){.os = os,
+	    .arena = a,
+	    .w = w,
+	    .n = n,
+	    .first_seq = gw_overlay_next_seq(os->overlay),
+	    .taken = NEW_N(a, bool, n + 1),
+	    .changed = NEW_N(a, bool, n + 1)};
+}
+
+struct err *
+gw_overlay_lock_writes(struct sql_source *s, struct arena *a,
+    struct sql_write *w, size_t n, bool *all)
+{
+	struct writing wr = writing_of(gw_overlay_source_of(s), a, w, n);
+
+	if (wr.os->src.stmt->locks && !wr.os->src.stmt->ops->guesses)
+		TRY(write_check(&wr));
+	*all = !wr.yielded;
+	return NULL;
+}
+
 static struct err *
 keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
     size_t n, bool last)
 {
 	struct arena *own = arena_new(a, "writing");
-	struct writing wr = {
-	    .os = os, .arena = own, .w = w, .n = n, .last = last};
+	struct writing wr = writing_of(os, own, w, n);
 	struct err *e;
 
-	wr.first_seq = gw_overlay_next_seq(os->overlay);
-	wr.taken = NEW_N(own, bool, n + 1);
-	wr.changed = NEW_N(own, bool, n + 1);
+	wr.last = last;
 	e = write_check(&wr);
+	if (!e && wr.yielded) {
+		for (size_t i = 0; i < n; i++)
+			w[i].result = SQL_WRITE_CHANGED;
+		arena_free(own);
+		return NULL;
+	}
 	if (!e)
 		e = gw_capture_prepare(os, own, w, n, &wr.captured);
 	for (size_t i = 0; i < n && !e; i++) {

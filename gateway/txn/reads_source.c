@@ -134,7 +134,7 @@ reads_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
 	for (size_t i = 0; i < n; i++)
 		rows[i].stamp = 0;
 	TRY(rs->below->ops->get(rs->below, a, what, keys, n, rows, found));
-	if (races_backfill(what))
+	if (races_backfill(what) || what->lock.unrecorded)
 		return NULL;
 	for (size_t i = 0; i < n; i++) {
 		/* Whether it is there was not looked at. */

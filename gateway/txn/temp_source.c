@@ -9,6 +9,7 @@
 #include "gateway/txn/overlay_int.h"
 #include "gateway/txn/temp_nested.h"
 #include "sql/constraint/ahead.h"
+#include "sql/constraint/lock_order.h"
 
 struct router {
 	struct gw_source src; /* first: system views take any source for one */
@@ -357,6 +358,30 @@ route_ahead(struct sql_source *s, struct arena *a, const struct sql_ahead *next)
 		shared->ops->ahead(shared, a, next);
 }
 
+static struct sql_lock_mark
+route_lock_mark(
+    struct sql_source *s, struct arena *a, const struct sql_lock_req *lock)
+{
+	return sql_lock_mark(router_of(s)->shared, a, lock);
+}
+
+static void
+route_unlock_since(struct sql_source *s, struct sql_lock_mark mark)
+{
+	sql_unlock_since(router_of(s)->shared, mark);
+}
+
+static struct err *
+route_lock_writes(struct sql_source *s, struct arena *a, struct sql_write *w,
+    size_t n, bool *all)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	return shared->ops->lock_writes && !cl_id_is_temp(w->table->id)
+		   ? shared->ops->lock_writes(shared, a, w, n, all)
+		   : NULL;
+}
+
 /* Rising keys keep the rows of a table without a key in insertion order. */
 static void
 route_hidden_key(struct sql_source *s, const struct cl_table *t,
@@ -393,8 +418,9 @@ static const struct sql_source_ops router_ops = {
     .runs_programs = route_runs_programs,
     .has_written = route_has_written,
     .follow = gw_source_follow,
-    .lock_mark = gw_source_lock_mark,
-    .unlock_since = gw_source_unlock_since,
+    .lock_mark = route_lock_mark,
+    .unlock_since = route_unlock_since,
+    .lock_writes = route_lock_writes,
     .exchange = gw_exchange_open,
     .table_rows = route_table_rows,
     .changes_rows = route_changes_rows,

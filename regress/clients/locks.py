@@ -708,6 +708,274 @@ def a_unique_index_is_built_over_a_row_that_is_always_locked():
             t.join()
 
 
+# ---- which rows a statement locks or waits for, and in which order ----
+
+def blocked(watch, c, sql):
+    """Starts sql, and returns once it has given up trying to pass a lock."""
+    pid = one(c, "select pg_backend_pid()")
+    later = Later(c, sql)
+    wait_for(lambda: not later.thread.is_alive() or one(
+        watch, f"select count(*) from pg_locks where pid = {pid} and not granted"
+        " and waitstart < clock_timestamp() - interval '60 ms'"), 20, sql)
+    check(later.thread.is_alive(), "did not wait:", sql, later.error)
+    return later
+
+
+def locked_ids(watch, name):
+    return one(watch, f"select array(select id from {name} except select * from "
+               f"(select id from {name} for update skip locked) s order by 1)")
+
+
+def tags(name, partitioned=False):
+    """Rows 1 to 6. The order of `tag` is the reverse of that of `id`."""
+    watch = alone()
+    run(watch, f"drop table if exists {name}")
+    if partitioned:
+        run(watch, f"create table {name} (id int, tag int, n int, odd int, "
+            "primary key (id, odd), unique (tag, odd)) partition by list (odd)",
+            *(f"create table {name}{i} partition of {name} for values in ({i})"
+              for i in (0, 1)))
+    else:
+        run(watch, f"create table {name} (id int primary key, tag int unique, "
+            "n int, odd int)")
+    refill(watch, name)
+    return watch
+
+
+def refill(watch, name):
+    run(watch, f"delete from {name}; insert into {name} select g, 100 - g, 0, "
+        "g % 2 from generate_series(1, 6) g")
+
+
+BY_KEY, BY_TAG = "(1, 0, 7, 1)", "(9, 99, 7, 1)"  # both meet row 1
+
+
+@claim
+def doing_nothing_waits_for_a_writer_of_the_row():
+    for partitioned in False, True:
+        watch, a = tags("lck_writer", partitioned), connect()
+        for row, c, first, then, inserted in (
+                (BY_KEY, alone(), "", "delete from lck_writer", 1),
+                (BY_KEY, connect(), "select from lck_writer for update", "select", 0),
+                (BY_TAG, connect(), "", "update lck_writer set tag = -tag", 1),
+                (BY_TAG, alone(), "select from lck_writer for update",
+                 "delete from lck_writer", 1),
+                (BY_TAG, connect(), "", "update lck_writer set id = -id", 0),
+                ("(1, 0, 7, 1), (3, 1, 7, 1)", connect(), "",
+                 "delete from lck_writer where id = 3", 1)):
+            refill(watch, "lck_writer")
+            run(a, f"{first}; {update('lck_writer', 1)}")
+            later = blocked(watch, c, f"insert into lck_writer values {row} "
+                            "on conflict do nothing returning n")
+            run(a, then)
+            a.commit()
+            equal((later.end(), later.rows), (None, [(7,)] * inserted), row + then)
+            c.close()
+
+
+@claim
+def doing_nothing_passes_a_row_that_is_only_locked():
+    watch, a = tags("lck_locker"), connect()
+    lock = "select from lck_locker for update"
+    for held in (lock, "select from lck_locker for no key update",
+                 f"{lock}; savepoint s; delete from lck_locker; rollback to s",
+                 f"{lock}; {update('lck_locker', 6)}",
+                 f"insert into lck_locker values {BY_KEY} on conflict (id) "
+                 "do update set n = 1 where false"):
+        run(a, held)
+        for row in BY_KEY, BY_TAG, f"{BY_KEY}, (2, 0, 7, 0), {BY_TAG}":
+            later = Later(watch, f"insert into lck_locker values {row} "
+                          "on conflict do nothing returning n")
+            equal((later.end(), later.rows), (None, []), held)
+        a.rollback()
+
+
+@claim
+def doing_nothing_in_a_snapshot_fails_if_the_writer_commits():
+    watch, a, b = tags("lck_snap"), connect(), connect()
+    for row in BY_KEY, BY_TAG:
+        for end, code in ("commit", "40001"), ("rollback", None):
+            run(a, update("lck_snap", 1))
+            run(b, "set transaction isolation level repeatable read")
+            later = blocked(watch, b, f"insert into lck_snap values {row} "
+                            "on conflict do nothing")
+            run(a, end)
+            equal(later.end() and later.error.pgcode, code, row)
+            a.rollback()
+            b.rollback()
+
+
+@claim
+def a_row_that_an_insert_has_waited_for_does_not_stay_locked():
+    for partitioned in False, True:
+        watch, a, b = tags("lck_raced", partitioned), connect(), connect()
+        run(a, "insert into lck_raced values (7, 7, 0, 1)")
+        later = blocked(watch, b, "insert into lck_raced values (8, 8, 0, 0), "
+                        "(7, 7, 0, 1), (9, 9, 0, 1) on conflict do nothing returning id")
+        a.commit()
+        equal((later.end(), later.rows), (None, [(8,), (9,)]))
+        equal(Later(watch, "delete from lck_raced where id = 7").end(), None)
+        b.close()
+
+
+@claim
+def the_key_of_a_row_that_was_deleted_during_a_wait_is_free():
+    watch, a, b = tags("lck_ghost"), connect(), connect()
+    for sql in ("select from lck_ghost where n = 0 and id < 2 for update",
+                "select from lck_ghost order by tag for update",
+                "update lck_ghost set n = 1 where id > 0"):
+        run(a, "delete from lck_ghost")
+        later = blocked(watch, b, sql)
+        a.commit()
+        equal(later.end(), None)
+        equal(Later(watch, "insert into lck_ghost select g, g, 0, 0 "
+                    "from generate_series(1, 6) g").end(), None, sql)
+        b.commit()
+
+
+@claim
+def a_row_that_fails_the_condition_is_neither_awaited_nor_locked():
+    watch, a, b = tags("lck_cond"), connect(), connect()
+    for sql, changed in (
+            ("update lck_cond set n = 1 where id = 1 and n = 5", []),
+            ("delete from lck_cond where id = 1 and n = 5", []),
+            ("update lck_cond set n = 1 where id = 1 and n + random() > 5", []),
+            ("update lck_cond set n = 1 where id = 1 and exists "
+             "(select from lck_cond o where o.tag = lck_cond.n)", []),
+            ("update lck_cond set n = 1 where id in (1, 2, 3) and odd = 0", [2])):
+        run(b, sql)
+        equal(locked_ids(watch, "lck_cond"), changed, sql)
+        b.rollback()
+        run(a, "update lck_cond set n = 5 where id = 1")
+        equal(Later(b, sql).end(), None, sql)
+        a.rollback()
+        b.rollback()
+    run(b, "set transaction isolation level repeatable read", "select from lck_cond")
+    run(watch, update("lck_cond", 1))
+    run(b, "delete from lck_cond where id = 1 and n = 5")
+    b.commit()
+
+
+UPSERT = ("insert into lck_turn select id, tag, 0, odd from (values (6, 94, 0), "
+          "(5, 95, 1), (4, 96, 0), (3, 97, 1), (2, 98, 0)) v (id, tag, odd) "
+          "on conflict (%s) do update set n = 1")
+
+
+@claim
+def a_waiting_statement_holds_the_rows_before_in_its_own_order():
+    for partitioned in False, True:
+        watch, a, b = tags("lck_turn", partitioned), connect(), connect()
+        odd = ", odd" * partitioned
+        for sql in ("select from lck_turn order by tag for update",
+                    "select from lck_turn order by id desc for no key update",
+                    "select from lck_turn x join lck_turn y on y.id = x.id "
+                    "order by x.tag for share",
+                    "update lck_turn set n = 1 where id in "
+                    "(select id from lck_turn order by tag for update)",
+                    UPSERT % f"id{odd}", UPSERT % f"tag{odd}"):
+            run(a, update("lck_turn", 4))
+            later = blocked(watch, b, sql)
+            equal(locked_ids(watch, "lck_turn"), [4, 5, 6], sql)
+            run(a, update("lck_turn", 3), "update lck_turn set tag = tag where id = 2")
+            a.commit()
+            equal(later.end(), None, sql)
+            b.commit()
+
+
+@claim
+def an_insert_takes_its_keys_in_the_order_of_its_rows():
+    for partitioned in False, True:
+        watch, a, b = tags("lck_new", partitioned), connect(), connect()
+        for conflict in "", " on conflict do nothing":
+            run(a, "insert into lck_new values (30, 12, 0, 1)")
+            later = blocked(watch, b, "insert into lck_new values (13, 13, 0, 0), "
+                            "(12, 12, 0, 1), (11, 11, 0, 0)" + conflict)
+            equal(Later(a, "insert into lck_new values (11, 11, 0, 0)").end(), None)
+            a.rollback()
+            equal(later.end(), None)
+            b.rollback()
+
+
+@claim
+def an_upsert_waits_for_a_row_without_holding_its_unique_value():
+    watch, a, b = tags("lck_value"), connect(), connect()
+    run(a, update("lck_value", 2))
+    later = blocked(watch, b, f"insert into lck_value values {BY_TAG}, (8, 98, 7, 0) "
+                    "on conflict (tag) do update set n = 8 returning id, n")
+    equal(Later(a, "delete from lck_value where id = 2").end(), None)
+    a.commit()
+    equal((later.end(), later.rows), (None, [(1, 8), (8, 7)]))
+    b.commit()
+
+
+def deadlocks(statements, *settings):
+    """Runs each statement ten times in a session of its own, all at once."""
+    def repeat(sql):
+        c = connect()
+        for _ in range(10):
+            run(c, *settings)
+            ends.append(Later(c, sql).end())
+            c.commit()
+        c.close()
+
+    ends = []
+    threads = [threading.Thread(target=repeat, args=(sql,)) for sql in statements]
+    for t in threads:
+        t.start()
+    for t in threads:
+        t.join()
+    equal(len(ends), 10 * len(statements))
+    return [e for e in ends if e]
+
+
+def upsert_range(first, last, step=1):
+    return (f"insert into lck_many select g, 1000 - g, 0, 0 from generate_series({first}, "
+            f"{last}, {step}) g on conflict (tag) do update set n = lck_many.n + 1")
+
+
+@claim
+def statements_in_the_same_order_do_not_deadlock():
+    watch = tags("lck_many")
+    run(watch, "delete from lck_many", "insert into lck_many select g, 1000 - g, 0, "
+        "g % 2 from generate_series(1, 300) g")
+    equal(deadlocks([upsert_range(1, 20), upsert_range(5, 30), upsert_range(2, 30, 2)]), [])
+    equal(deadlocks(["select from lck_many order by odd for update"] * 3), [])
+
+
+@claim
+def a_program_of_0_5_0_may_give_its_rows_in_any_order():
+    if os.environ.get("CLIENTS_ORACLE"):
+        return
+    run(tags("lck_many"), "delete from lck_many")
+    equal(deadlocks([upsert_range(1, 20), upsert_range(20, 1, -1),
+                     "select from lck_many order by tag for update"],
+                    "set local skaidb.compatibility_level = 11"), [])
+
+
+@claim
+def a_query_locks_no_more_rows_than_its_reader_takes():
+    watch, a = table("lck_taken", 50), connect()
+    jobs = "select id from lck_taken order by id for update"
+    for sql, ids in (
+            (f"select * from ({jobs}) s limit 2", [1, 2]),
+            (f"select * from ({jobs} skip locked) s offset 1 limit 1", [1, 2]),
+            (f"select * from ({jobs} limit 9) s where id + random() > 2 limit 1", [1, 2]),
+            (f"with j as ({jobs}) select * from j limit 1", [1]),
+            (f"with j as ({jobs}) select exists (select from j)", [1]),
+            (f"with j as ({jobs}) select * from j union all select 0 limit 1", [1]),
+            (f"with j as ({jobs}) select generate_series(id, 9) from j limit 3", [1]),
+            (f"with j as ({jobs}) update lck_taken set n = 1 "
+             "where id in (select id from j limit 2)", [1, 2]),
+            ("select * from (select id from lck_taken order by id) s limit 1 for update", [1]),
+            ("select id from lck_taken order by id fetch first row with ties for update", [1, 2]),
+            (f"declare c cursor for select * from ({jobs}) s; fetch 3 from c", [1, 2, 3]),
+            (f"select * from ({jobs}) s order by -id limit 1", list(range(1, 51)))):
+        run(a, sql)
+        equal(locked_ids(watch, "lck_taken"), ids, sql)
+        a.rollback()
+        run(watch, "select from lck_taken for update")
+
+
 # ---- rows that move in an index while it is scanned ----
 
 def long_rows(name):

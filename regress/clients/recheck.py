@@ -136,7 +136,7 @@ def a_waiter_by_key_does_not_mix_a_new_row_with_an_old_function_result():
     for other in ("rck_tag(2)", "rck_tag(id + 1)",
                   "(select tag from rck where id = 2)"):
         sql = f"begin; update rck set n = n + {other} where id = 1 %s returning n"
-        for change, more in (("update rck set tag = tag + 10", "and tag > 9"),
+        for change, more in (("update rck set tag = tag + 10", "and tag < 9"),
                              (replace, "")):
             run(A, ROWS)
             equal([n for n, in behind(change, sql % more) if n != 12], [], sql % more)

@@ -147,6 +147,17 @@ def a_block_is_one_request_a_statement_and_one_entry():
 
 
 @claim
+def rows_in_any_order_are_locked_with_one_request():
+    """Each query also reads the rows. A sort takes all of them despite LIMIT."""
+    rows = "select id from region order by id desc for update"
+    for query in rows, f"select * from ({rows}) r order by id % 2 limit 1":
+        costs(3, 1, "begin", query, "update region set visits = 0 where id = 1",
+              "commit")
+    costs(2, 1, "begin", "update region set visits = 1 where id = 1 and visits >= 0",
+          "commit")
+
+
+@claim
 def a_locked_row_is_not_read_again():
     """Rows of a table with a unique index are the exception."""
     costs(2, 1, "begin", "select * from region where id = 2 for update",

@@ -496,3 +496,76 @@ const struct scenario scenario_lock_turns = {
     .check = work_turns,
     .apart = true,
 };
+
+/* ---- which rows a statement waits for ---- */
+
+#define KEEP_ROW "INSERT INTO three VALUES (1, 7) ON CONFLICT DO NOTHING"
+
+/* The leader sees the same lock before and after the holder's UPDATE. */
+static void
+insert_awaits_writer(struct script *s)
+{
+	struct script_session *x = holder(s, "SELECT FROM three FOR UPDATE"),
+			      *y = script_session(s), *next = script_session(s);
+
+	script_send(s, y, KEEP_ROW);
+	require(s, succeeds(s, y, 3), "a lock must not delay the INSERT");
+	script_run(s, x, "UPDATE three SET v = 1");
+	script_send(s, next, "BEGIN; SELECT FROM three FOR UPDATE");
+	client_sleep(s->client, SECOND);
+	script_send(s, y, KEEP_ROW);
+	change_leader(s);
+	require(s, y->busy, "the INSERT must wait for the writer");
+	if (pick(s, 2)) {
+		script_run(s, x, "DELETE FROM three; COMMIT");
+		require(s, succeeds(s, y, 3), "the INSERT must follow");
+		script_expect(s, script_run(s, NULL, "SELECT v FROM three"),
+		    "7", "the INSERT must replace the deleted row");
+	} else {
+		script_run(s, x, "COMMIT");
+		require(s, succeeds(s, y, 3),
+		    "the next holder must not delay the INSERT");
+	}
+	script_await(s, next);
+	script_run(s, next, "ROLLBACK");
+}
+
+/* The query locks both rows of `three` before it finds `one` locked. */
+static void
+waiter_frees_later_rows(struct script *s)
+{
+	struct script_session *x = holder(s, "SELECT FROM one FOR UPDATE"),
+			      *y = script_session(s);
+
+	script_run(s, NULL, "INSERT INTO three VALUES (2, 0)");
+	script_send(
+	    s, y, "SELECT FROM three, one ORDER BY three.k DESC FOR UPDATE");
+	client_sleep(s->client, 3 * SECOND);
+	require(s, y->busy, "the query must wait");
+	script_send(s, x, "SELECT FROM three WHERE k = 1 FOR UPDATE NOWAIT");
+	require(s, succeeds(s, x, 3), "the later row must be free");
+	script_run(s, x, "COMMIT");
+	require(s, succeeds(s, y, 3), "the query must follow");
+	script_run(s, NULL, "DELETE FROM three WHERE k = 2");
+}
+
+static void
+work_needs(struct client *c)
+{
+	play(c, &(struct named_script)NAMED_SCRIPT(insert_awaits_writer));
+	play(c, &(struct named_script)NAMED_SCRIPT(waiter_frees_later_rows));
+}
+
+const struct scenario scenario_lock_needs = {
+    .name = "lock_needs",
+    .claim = "a statement waits only for the rows that it needs, and holds no "
+	     "later ones",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 1000,
+    .shape = shape,
+    .setup = setup,
+    .work = work_needs,
+    .check = work_needs,
+    .apart = true,
+};

@@ -16,6 +16,7 @@ extern const struct scenario scenario_lock_failover;
 extern const struct scenario scenario_lock_loss, scenario_lock_implied;
 extern const struct scenario scenario_lock_travel, scenario_lock_rivals;
 extern const struct scenario scenario_lock_sets, scenario_lock_turns;
+extern const struct scenario scenario_lock_needs;
 extern const struct scenario scenario_calm, scenario_failover_wide;
 extern const struct scenario scenario_atomic;
 extern const struct scenario scenario_atomic_move;

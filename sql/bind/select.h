@@ -27,6 +27,7 @@ struct sql_sort_key {
 	bool desc;
 	bool nulls_first;
 	bool implied; /* by DISTINCT ON; ORDER BY does not have it */
+	bool hidden;  /* it only breaks ties, and EXPLAIN omits it */
 	int position;
 };
 

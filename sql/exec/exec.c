@@ -43,6 +43,13 @@ sql_pull(struct sql_node *n, struct val **row)
 	return NULL;
 }
 
+struct err *
+sql_pull_some(struct sql_node *n, uint64_t wanted, struct val **row)
+{
+	n->wanted = wanted;
+	return sql_pull(n, row);
+}
+
 struct sql_prop *
 sql_node_prop(struct sql_node *n, const char *name, const char *text)
 {

@@ -65,6 +65,7 @@ struct sql_node {
 	struct sql_node *older; /* in x->nodes */
 	const char *title;
 	struct sql_prop *props;
+	uint64_t wanted;         /* see sql_pull_some */
 	uint64_t rows;           /* that it has returned */
 	const uint64_t *changed; /* rows changed; NULL: not a change */
 	struct sql_node_estimate estimate;
@@ -81,6 +82,11 @@ void *sql_node_above(const struct sql_plan_node *plan, struct sql_node *child,
     size_t size, const char *title,
     struct err *(*next)(struct sql_node *n, struct val **row));
 struct err *sql_pull(struct sql_node *n, struct val **row);
+/* The same for a reader that may stop after `wanted` rows, this one included;
+ * 0: it reads all. No more rows than that are locked ahead. A node that returns
+ * at most one row for each that it reads passes its own `wanted` on. */
+struct err *sql_pull_some(
+    struct sql_node *n, uint64_t wanted, struct val **row);
 struct sql_prop *sql_node_prop(
     struct sql_node *n, const char *name, const char *text);
 /* Adds a line that lists the items. It keeps the array. */
@@ -207,7 +213,9 @@ struct sql_edit {
 	struct val *given;
 	struct str given_key;
 	const struct sql_arbiters *on;
-	uint32_t lock_mark; /* as in sql_batch, until its first lookup */
+	enum sql_lock_order order; /* of its batch's locks */
+	/* That of sql_batch, until its first lookup; or NULL. */
+	const struct sql_lock_mark *lock_mark;
 	bool upsert;
 	bool leaves;   /* it is deleted here to move to another partition */
 	bool met;      /* when it was written, somebody had a key of `on` */
@@ -311,8 +319,10 @@ struct sql_batch {
 	struct val **waiting;
 	uint32_t n_waiting, waiting_cap;
 	/* Precedes the lock that sql_draw_ahead has taken on the unique value
-	 * of the only waiting row; or 0. */
-	uint32_t lock_mark;
+	 * of the only waiting row; or NULL. */
+	const struct sql_lock_mark *lock_mark;
+	/* DO UPDATE has lost a race, so it locks outside a block too. */
+	bool contended;
 	/* Rows that sql_conflicts left out after the source went stepwise. */
 	struct sql_edit **postponed;
 	uint32_t n_postponed;

@@ -175,6 +175,7 @@ pull_outer(struct join *j, bool *more)
 	j->pending = false;
 	if (*more || j->outer_done)
 		return NULL;
+	j->node.left->wanted = j->node.wanted;
 	TRY(sql_pull_side(&j->spec, &j->spec.outer, j->node.left, more));
 	j->outer_done = !*more;
 	return NULL;
@@ -368,6 +369,22 @@ build_with_key_filters(struct join *j)
 	return open_outer(j, conds, n);
 }
 
+/* Whether reading ahead on the outer side would lock rows. */
+static bool
+outer_locks(const struct sql_join_spec *s)
+{
+	for (uint32_t i = 0; i < s->query->n_rels; i++) {
+		const struct sql_rel *r = s->query->rels[i];
+		const struct sql_query *q =
+		    r->kind == SQL_REL_CTE ? r->with->query : r->query;
+
+		if (q && s->path->outer->rels & sql_rel_bit(s->query, r) &&
+		    sql_query_locks(q))
+			return true;
+	}
+	return false;
+}
+
 static struct err *
 fill_batch(struct join *j, struct sql_sought *sought)
 {
@@ -377,6 +394,8 @@ fill_batch(struct join *j, struct sql_sought *sought)
 	uint32_t cap = 0;
 	bool more;
 
+	if (j->node.wanted && j->node.wanted < b->size && outer_locks(&j->spec))
+		b->size = (uint32_t)j->node.wanted;
 	arena_reset(b->arena);
 	sql_sought_init(sought, j->node.x, b->arena, &j->spec);
 	b->rows = NULL;

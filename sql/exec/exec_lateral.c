@@ -135,7 +135,7 @@ next_inner(struct lateral *l, bool *found)
 		*found = replay_row(l);
 		return NULL;
 	}
-	TRY(sql_pull(l->inner, &row));
+	TRY(sql_pull_some(l->inner, l->node.wanted, &row));
 	*found = row != NULL;
 	if (row)
 		sql_place_row(l->rel, row, s->flat);
@@ -229,6 +229,7 @@ lateral_next(struct sql_node *n, struct val **row)
 		if (n->x->trial)
 			TRY(sql_trial_spend(n->x));
 		if (!l->open) {
+			n->left->wanted = n->wanted > 0;
 			TRY(sql_pull_side(s, &s->outer, n->left, &found));
 			if (!found)
 				break;

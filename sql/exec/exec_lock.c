@@ -1,5 +1,7 @@
 /* SELECT ... FOR UPDATE: rows are locked as they are given out, above the sort
- * and below the limit, so that nothing is locked that nobody gets.
+ * and below the limit, so that nothing is locked that nobody gets. A batch has
+ * only rows that the reader is sure to take (sql_pull_some), and is locked in
+ * the order of ORDER BY.
  *
  * Each row brings as its last outputs the base row that it was made of, which
  * has the key and the stamp of every row of a table to be locked.  Where others
@@ -7,9 +9,13 @@
  * joins, WHERE and outputs are computed again with it: those of other tables
  * stay as they were read, or locked.  What the transaction itself has changed
  * since, between two FETCHes, is passed over, as in PostgreSQL. */
+#include <stdlib.h>
+
+#include "sql/constraint/lock_order.h"
 #include "sql/exec/build.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
+#include "sql/exec/spill/sorter.h"
 #include "sql/exec/spill/store.h"
 #include "sql/plan/subquery.h"
 
@@ -28,6 +34,7 @@ struct joined {
 
 struct lock_row {
 	struct val *vals; /* NULL: nobody gets it */
+	struct str rank;  /* orders the locks of a batch */
 	bool changed;
 	bool rejoin; /* a column of lock.unnested has changed */
 };
@@ -49,8 +56,9 @@ struct lock {
 	struct arena *arena; /* of the batch */
 	struct lock_row *rows;
 	uint32_t n, at;
-	uint64_t
-	    wanted; /* rows that are still to be given out; 0: any number */
+	struct sql_lock_batch batch; /* its items are `turns` */
+	struct lock_row **turns;     /* the rows, by rank */
+	bool waits;                  /* for the rows of one of its tables */
 	bool over;
 };
 
@@ -102,22 +110,28 @@ take_over(const struct lock *l, const struct locked *t,
 }
 
 static struct err *
-lock_table(struct lock *l, const struct locked *t)
+lock_table(struct lock *l, const struct locked *t, struct lock_row **rows,
+    size_t count, bool *busy)
 {
-	struct sql_recheck *now = NEW_N(l->arena, struct sql_recheck, l->n + 1);
+	struct sql_recheck *now =
+	    NEW_N(l->arena, struct sql_recheck, count + 1);
+	struct sql_get_req req = t->req;
 	size_t n = 0;
 
-	for (struct lock_row *r = l->rows; r < l->rows + l->n; r++) {
+	for (size_t i = 0; i < count; i++) {
 		const struct val *id;
 
-		if (!r->vals)
+		if (!rows[i]->vals)
 			continue;
-		id = &base_of(l, r)[t->rel->lock_pos];
+		id = &base_of(l, rows[i])[t->rel->lock_pos];
 		now[n].key = id[0].u.s;
 		now[n++].stamp = (cl_stamp)id[1].u.i;
 	}
-	TRY(sql_recheck_rows(l->node.x, l->arena, &t->req, now, n));
-	for (struct lock_row *r = l->rows; r < l->rows + l->n; r++) {
+	req.lock.busy = busy;
+	TRY(sql_recheck_rows(l->node.x, l->arena, &req, now, n));
+	for (size_t i = 0; i < count; i++) {
+		struct lock_row *r = rows[i];
+
 		if (!r->vals)
 			continue;
 		base_of(l, r)[t->rel->lock_pos].u.s = now->key;
@@ -127,6 +141,50 @@ lock_table(struct lock *l, const struct locked *t)
 			r->vals = NULL;
 		now++;
 	}
+	return NULL;
+}
+
+static struct err *
+lock_rows(struct sql_lock_batch *batch, size_t from, size_t n, bool *busy)
+{
+	struct lock *l = CONTAINER(batch, struct lock, batch);
+
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		TRY(lock_table(l, &l->tables[i], l->turns + from, n, busy));
+	return NULL;
+}
+
+static int
+by_rank(const void *x, const void *y)
+{
+	return str_cmp((*(struct lock_row *const *)x)->rank,
+	    (*(struct lock_row *const *)y)->rank);
+}
+
+/* Rows that ORDER BY leaves tied arrive as the shards answer. Their keys
+ * decide, or equal statements could deadlock. */
+static struct err *
+break_ties(struct lock *l)
+{
+	const struct sql_plan_node *plan = l->node.plan;
+	struct str previous = STR_NONE;
+	uint32_t place = 0;
+
+	for (struct lock_row *r = l->rows; r < l->rows + l->n; r++) {
+		struct buf b;
+
+		buf_init(&b, l->arena);
+		TRY(sql_sort_key_put(&b, plan->keys, plan->n_keys, r->vals));
+		place += !str_eq(buf_view(&b), previous);
+		previous = buf_view(&b);
+		buf_init(&b, l->arena);
+		buf_be32(&b, place);
+		for (uint32_t i = 0; i < l->n_tables; i++)
+			buf_str(
+			    &b, base_of(l, r)[l->tables[i].rel->lock_pos].u.s);
+		r->rank = buf_view(&b);
+	}
+	qsort(l->turns, l->n, sizeof *l->turns, by_rank);
 	return NULL;
 }
 
@@ -190,20 +248,18 @@ compute_again(struct lock *l, struct lock_row *r)
 static struct err *
 pull_batch(struct lock *l)
 {
-	uint64_t asked = l->node.x->asked;
-	uint32_t most = SQL_GET_BATCH;
+	uint64_t wanted = l->node.wanted;
+	uint32_t most =
+	    wanted && wanted < SQL_GET_BATCH ? (uint32_t)wanted : SQL_GET_BATCH;
 
-	if (l->wanted && l->wanted < most)
-		most = (uint32_t)l->wanted;
-	if (asked && asked < most)
-		most = (uint32_t)asked;
 	arena_reset(l->arena);
 	l->rows = NEW_N(l->arena, struct lock_row, most);
 	l->n = l->at = 0;
 	while (l->n < most) {
 		struct val *row;
 
-		TRY(sql_pull(l->node.left, &row));
+		TRY(sql_pull_some(
+		    l->node.left, wanted ? wanted - l->n : 0, &row));
 		l->over = !row;
 		if (!row)
 			return NULL;
@@ -216,8 +272,19 @@ pull_batch(struct lock *l)
 static struct err *
 lock_batch(struct lock *l)
 {
-	for (uint32_t i = 0; i < l->n_tables; i++)
-		TRY(lock_table(l, &l->tables[i]));
+	struct sql_exec *x = l->node.x;
+
+	l->turns = NEW_N(l->arena, struct lock_row *, l->n + 1);
+	for (uint32_t i = 0; i < l->n; i++)
+		l->turns[i] = &l->rows[i];
+	l->batch = (struct sql_lock_batch){
+	    .src = x->src, .arena = l->arena, .n = l->n, .lock = lock_rows};
+	if (l->n > 1 && l->waits && l->node.plan->n_keys) {
+		TRY(break_ties(l));
+		l->batch.how = l->tables->req.lock;
+		l->batch.order = sql_given_order(x, l->arena);
+	}
+	TRY(sql_lock_in_order(&l->batch));
 	for (uint32_t i = 0; i < l->n; i++)
 		if (l->rows[i].vals && l->rows[i].changed)
 			TRY(compute_again(l, &l->rows[i]));
@@ -240,9 +307,6 @@ lock_next(struct sql_node *n, struct val **row)
 		TRY(pull_batch(l));
 		TRY(lock_batch(l));
 	}
-	/* A batch has no more rows than are wanted. */
-	if (l->wanted && --l->wanted == 0)
-		l->over = true;
 	return NULL;
 }
 
@@ -345,12 +409,13 @@ sql_build_lock(const struct sql_plan_node *plan, struct sql_node *child)
 
 	l->q = q;
 	l->arena = arena_new(x->arena, "locked rows");
-	l->wanted = plan->u.limit.count;
 	l->lateral = lateral_inputs(x->arena, q);
 	l->tables = NEW_N(x->arena, struct locked, q->n_rels);
 	for (uint32_t i = 0; i < q->n_rels; i++)
 		if (q->rels[i]->lock && !is_locked_below(child, q->rels[i]))
 			l->tables[l->n_tables++] = lock_rel(x, q->rels[i]);
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		l->waits |= l->tables[i].req.lock.wait == SQL_ROW_WAIT;
 	l->joins = NEW_N(x->arena, struct joined, 2 * q->n_rels);
 	for (uint32_t i = 0; i < q->n_rels; i++)
 		if (q->rels[i]->lock && q->rels[i]->security)

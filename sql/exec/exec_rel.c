@@ -47,7 +47,7 @@ subquery_next(struct sql_node *n, struct val **row)
 	TRY(sql_check_stack(n->x->arena, 0));
 	if (!n->left)
 		TRY(plan_lateral(s));
-	TRY(sql_pull(n->left, row));
+	TRY(sql_pull_some(n->left, n->wanted, row));
 	if (!*row)
 		return NULL;
 	sql_place_row(s->plan->u.rel.rel, *row, s->plan->flat);
@@ -90,7 +90,7 @@ static struct err *
 mark_next(struct sql_node *n, struct val **row)
 {
 	n->plan->flat[n->plan->u.rel.rel->mark.pos - 1] = val_bool(true);
-	return sql_pull(n->left, row);
+	return sql_pull_some(n->left, n->wanted, row);
 }
 
 struct sql_node *
@@ -168,7 +168,7 @@ filter_next(struct sql_node *n, struct val **row)
 		bool pass;
 
 		arena_reset(n->scratch);
-		TRY(sql_pull(n->left, row));
+		TRY(sql_pull_some(n->left, n->wanted, row));
 		if (!*row)
 			return NULL;
 		ctx = sql_ctx(n->x, n->scratch, *row, n->plan->width);

@@ -7,6 +7,7 @@
 #include "expr/table.h"
 #include "sql/access/usage.h"
 #include "sql/bind/modify/carried.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/constraint/vanished.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/batch/read_ahead.h"
@@ -16,6 +17,7 @@
 #include "sql/exec/partition/append.h"
 #include "sql/plan/plan_tid.h"
 #include "sql/plan/scan.h"
+#include "sql/plan/traits.h"
 #include "sql/rewrite/value_types.h"
 
 struct scan {
@@ -103,6 +105,73 @@ any_replaced(const struct scan *s)
 	return false;
 }
 
+static struct val *place(struct scan *s);
+
+/* Whether the scan may test a condition a second time without being noticed. */
+static bool
+may_test_twice(const struct scan *s)
+{
+	unsigned traits = sql_expr_traits(s->node.x, s->residual);
+
+	return !(traits & ~(s->n_rows == 1 ? SQL_READS_TABLE : 0u));
+}
+
+/* An error counts as no match. It recurs when the row's turn comes. */
+static bool
+all_match(struct scan *s)
+{
+	bool pass = true;
+
+	for (uint32_t i = 0; pass && i < s->n_rows; i++) {
+		struct ex_ctx ctx;
+
+		if (!s->found[i])
+			continue;
+		s->cur = s->rows[i];
+		ctx = sql_ctx(
+		    s->node.x, s->node.scratch, place(s), s->spec->node.width);
+		if (ex_test(&ctx, s->residual, &pass))
+			return false;
+	}
+	return pass;
+}
+
+/* Locking rows as they are read saves a round trip. But a row that fails the
+ * condition must be neither awaited nor left locked. So with a condition the
+ * locks are only tried, and kept if all rows match. Otherwise the write locks
+ * the rows that do. */
+static struct err *
+get_points(struct scan *s, struct sql_get_req *get, const struct str *keys)
+{
+	struct sql_exec *x = s->node.x;
+	struct arena *a = s->node.scratch;
+	struct sql_lock_mark mark = {0};
+	struct sql_get_req at_once = *get;
+	bool busy = false;
+
+	if (get->lock.strength && s->residual)
+		mark = sql_lock_mark(x->src, a, &get->lock);
+	if (mark.savepoint && may_test_twice(s)) {
+		struct err *e;
+
+		at_once.lock.busy = &busy;
+		e = x->src->ops->get(
+		    x->src, a, &at_once, keys, s->n_rows, s->rows, s->found);
+		if (!busy && (e || all_match(s)))
+			return e;
+		/* A single row that is busy has not been locked. */
+		if (!busy || s->n_rows > 1 || x->src->repeatable)
+			sql_unlock_since(x->src, mark);
+		if (!busy)
+			return NULL;
+		memset(s->rows, 0, s->n_rows * sizeof *s->rows);
+	}
+	if (mark.savepoint)
+		get->lock.strength = s->lock.strength = SQL_ROW_FREE;
+	return sql_read_ahead_get(
+	    x, a, get, keys, s->n_rows, s->rows, s->found);
+}
+
 static struct err *
 points_fetch(struct scan *s)
 {
@@ -124,7 +193,7 @@ points_fetch(struct scan *s)
 	s->at = 0;
 	s->next += n;
 	get.lock.early_snapshot = !s->access.probe && !reads_elsewhere(x);
-	TRY(sql_read_ahead_get(x, a, &get, keys, n, s->rows, s->found));
+	TRY(get_points(s, &get, keys));
 	s->replaced = any_replaced(s);
 	if (!s->access.probe)
 		sql_count_found(x->src, s->req.table, s->found, n);
@@ -132,8 +201,6 @@ points_fetch(struct scan *s)
 		   ? sql_recheck_absent(x, a, &get, keys, s->found, n)
 		   : NULL;
 }
-
-static struct val *place(struct scan *s);
 
 /* Clears *same if the snapshot's row has left the key to another row. If it may
  * match under its new key, the statement restarts. */

@@ -74,7 +74,7 @@ project_set_next(struct sql_node *n, struct val **row)
 			return NULL;
 		}
 		TRY(sql_check_stack(n->x->arena, 0));
-		TRY(sql_pull(n->left, row));
+		TRY(sql_pull_some(n->left, n->wanted > 0, row));
 		if (!*row)
 			return NULL;
 		memcpy(p->row, *row, p->width * sizeof *p->row);
@@ -164,7 +164,7 @@ select_next(struct sql_node *n, struct val **row)
 	struct val *in;
 
 	*row = NULL;
-	TRY(sql_pull(n->left, &in));
+	TRY(sql_pull_some(n->left, n->wanted, &in));
 	if (!in)
 		return NULL;
 	arena_reset(n->scratch);

@@ -23,7 +23,7 @@ append_next(struct sql_node *n, struct val **row)
 
 	TRY(sql_check_stack(n->x->arena, 0));
 	for (*row = NULL; a->link; a->link = a->link->right) {
-		TRY(sql_pull(a->link->left, row));
+		TRY(sql_pull_some(a->link->left, n->wanted, row));
 		if (*row)
 			break;
 	}

@@ -224,7 +224,7 @@ distinct_input(struct distinct *d, struct str *key, struct val **row)
 	if (!*row) {
 		bool same = true;
 
-		TRY(sql_pull(d->node.left, row));
+		TRY(sql_pull_some(d->node.left, d->node.wanted, row));
 		if (*row && d->runs.n_keys)
 			TRY(repeats(&d->runs, *row, &same));
 		if (!same) {
@@ -293,7 +293,7 @@ unique_next(struct sql_node *n, struct val **row)
 	bool same;
 
 	do {
-		TRY(sql_pull(n->left, row));
+		TRY(sql_pull_some(n->left, n->wanted, row));
 		if (!*row)
 			break;
 		TRY(repeats(&u->rows, *row, &same));
@@ -321,6 +321,17 @@ struct limit {
 	bool done;
 };
 
+/* Past the limit, each further row may be the first that is no tie. */
+static uint64_t
+limit_wants(const struct limit *l)
+{
+	uint64_t rows = l->left ? l->left : 1;
+
+	if (l->node.wanted && l->node.wanted < rows)
+		rows = l->node.wanted;
+	return rows > INT64_MAX ? 0 : l->skip + rows;
+}
+
 static struct err *
 limit_next(struct sql_node *n, struct val **row)
 {
@@ -331,7 +342,7 @@ limit_next(struct sql_node *n, struct val **row)
 	if (l->done)
 		return NULL;
 	for (;; l->skip--) {
-		TRY(sql_pull(n->left, row));
+		TRY(sql_pull_some(n->left, limit_wants(l), row));
 		if (!*row || l->skip == 0)
 			break;
 	}

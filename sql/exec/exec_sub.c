@@ -119,7 +119,7 @@ consume(struct sql_sub_state *s, struct sql_node *n, struct arena *a,
 		return collect_array(sub, n, a, out);
 	*out = result_of_no_rows(sub);
 	for (uint64_t i = 0; !done; i++) {
-		TRY(sql_pull(n, &row));
+		TRY(sql_pull_some(n, 1, &row));
 		if (!row)
 			break;
 		if (single && i > 0)

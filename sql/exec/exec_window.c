@@ -442,7 +442,7 @@ stream_next(struct sql_node *n, struct val **row)
 	bool same, peer;
 
 	TRY(sql_check_stack(n->x->arena, 0));
-	TRY(sql_pull(n->left, row));
+	TRY(sql_pull_some(n->left, n->wanted, row));
 	if (!*row)
 		return NULL;
 	TRY(compare_keys(w, *row, &same, &peer));

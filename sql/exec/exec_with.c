@@ -55,14 +55,14 @@ state_of(struct sql_exec *x, const struct sql_bound_cte *cte,
 }
 
 static struct err *
-produce(struct sql_cte_state *s)
+produce(struct sql_cte_state *s, uint64_t wanted)
 {
 	struct val *row;
 	struct err *e;
 
 	TRY(sql_check_stack(s->producer->x->arena, 0));
 	TRY(s->failed);
-	e = sql_pull(s->producer, &row);
+	e = sql_pull_some(s->producer, wanted, &row);
 	if (!e && row)
 		e = sql_store_add(s->rows, row);
 	s->done = !e && !row;
@@ -78,7 +78,7 @@ sql_finish_cte(struct sql_exec *x, const struct sql_bound_cte *cte)
 
 	TRY(state_of(x, cte, &s));
 	while (!s->done)
-		TRY(produce(s));
+		TRY(produce(s, 0));
 	return NULL;
 }
 
@@ -97,7 +97,7 @@ stored_next(struct sql_node *n, struct val **row)
 	TRY(sql_tick(n->x));
 	TRY(sql_reader_next(s->reader, row));
 	if (!*row && s->state && !s->state->done) {
-		TRY(produce(s->state));
+		TRY(produce(s->state, n->wanted));
 		TRY(sql_reader_next(s->reader, row));
 	}
 	if (!*row)

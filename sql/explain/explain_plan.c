@@ -125,8 +125,9 @@ explain_keys(struct sql_node *n, const struct sql_plan_node *plan)
 	struct arena *a = n->x->arena;
 	const char **all = NEW_N(a, const char *, plan->n_keys + 1);
 	const char **plain = NEW_N(a, const char *, plan->n_keys + 1);
+	uint32_t i;
 
-	for (uint32_t i = 0; i < plan->n_keys; i++) {
+	for (i = 0; i < plan->n_keys && !keys[i].hidden; i++) {
 		const struct sql_sort_key *k = &keys[i];
 
 		plain[i] = sql_expr_text(a, q, es[k->out], q->grouped);
@@ -136,7 +137,7 @@ explain_keys(struct sql_node *n, const struct sql_plan_node *plan)
 			: k->nulls_first          ? " NULLS FIRST"
 						  : " NULLS LAST");
 	}
-	sql_node_list(n, "Sort Key", all, plan->n_keys);
+	sql_node_list(n, "Sort Key", all, i);
 	if (n_presorted)
 		sql_node_list(n, "Presorted Key", plain, n_presorted);
 }

@@ -581,23 +581,27 @@ plan_select_list(struct planning *p)
 
 /* ---- readers that pause ---- */
 
-/* Such a reader locks a few rows at a time. Shards answer in varying order, so
- * two readers would deadlock unless the keys decide what ORDER BY leaves open.
- * The base row starts at column `base`. */
-static void
-sort_for_locks(struct planning *p, uint32_t base)
+/* Returns the keys of ORDER BY, followed by the rows' own keys if the query may
+ * wait for their locks. Shards answer in varying order, so two such queries
+ * would deadlock unless these decide what ORDER BY leaves open. The base row
+ * starts at column `base`. */
+static const struct sql_sort_key *
+keys_for_locks(const struct planning *p, uint32_t base, uint32_t *n)
 {
 	const struct sql_query *q = p->q;
-	struct sql_sort_key *keys =
-	    NEW_N(p->x->arena, struct sql_sort_key, q->n_sort + q->n_rels);
-	uint32_t n;
+	struct sql_sort_key *keys;
 
-	for (n = 0; n < q->n_sort; n++)
-		keys[n] = q->sort[n];
+	*n = q->n_sort;
+	if (!q->n_locked)
+		return q->sort;
+	keys = NEW_N(p->x->arena, struct sql_sort_key, q->n_sort + q->n_rels);
+	for (uint32_t i = 0; i < q->n_sort; i++)
+		keys[i] = q->sort[i];
 	for (uint32_t i = 0; i < q->n_rels; i++)
 		if (q->rels[i]->lock && q->rels[i]->lock_wait == SQL_ROW_WAIT)
-			keys[n++].out = base + q->rels[i]->lock_pos;
-	p->node = sql_sort_plan(p->x, p->node, p->width, keys, n, 0);
+			keys[(*n)++] = (struct sql_sort_key){
+			    .out = base + q->rels[i]->lock_pos, .hidden = true};
+	return keys;
 }
 
 /* The order of an index has to do if only a few rows may be wanted. */
@@ -633,11 +637,15 @@ read_ahead(struct planning *p)
 		return;
 	one_to_one =
 	    !filter && !q->distinct && !q->n_distinct_on && !q->returns_sets;
-	if (sorts)
-		sort_for_locks(p, 0);
-	else if (one_to_one || !wanted(p))
+	if (sorts) {
+		uint32_t n;
+		const struct sql_sort_key *keys = keys_for_locks(p, 0, &n);
+
+		p->node = sql_sort_plan(p->x, p->node, p->width, keys, n, 0);
+	} else if (one_to_one || !wanted(p)) {
 		p->node = SQL_PLAN(p->x, BUFFER, .left = p->node,
 		    .width = p->width, .u.limit.count = wanted(p));
+	}
 	if (filter)
 		p->node = sql_filter_plan(p->x, q, p->node, filter, p->width);
 }
@@ -712,10 +720,12 @@ plan_order(struct planning *p)
 
 	if (q->distinct)
 		plan_distinct(p);
-	if (!p->sorted && sql_locks_in_steps(p->x->plan, q)) {
-		sort_for_locks(p, q->n_outs - p->written->width);
-	} else if (!p->sorted) {
-		sort(p, q->sort, q->n_sort, bounded ? wanted(p) : 0);
+	if (!p->sorted) {
+		uint32_t n;
+		const struct sql_sort_key *keys =
+		    keys_for_locks(p, q->n_outs - p->written->width, &n);
+
+		sort(p, keys, n, bounded ? wanted(p) : 0);
 		if (q->n_distinct_on)
 			sql_sort_per_group(
 			    p->node, q->n_distinct_on, per_group, EX_TIES_NONE);
@@ -812,7 +822,7 @@ sql_plan_query(
 	plan_order(&p);
 	if (q->n_locked)
 		p.node = SQL_PLAN(x, LOCK, .left = p.node, .query = p.written,
-		    .u.limit.count = wanted(&p));
+		    .keys = q->sort, .n_keys = q->n_sort);
 	if (q->limit || q->offset)
 		p.node = sql_limit_plan(
 		    x, p.node, p.skip, p.count, q->sort, q->n_ties);

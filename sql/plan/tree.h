@@ -44,7 +44,7 @@ enum sql_plan_kind {
 	SQL_PLAN_RUN_LIMIT,   /* limit: `count` rows of each run of `keys` */
 	SQL_PLAN_LIMIT,       /* limit: with the ties in `keys` */
 	SQL_PLAN_BUFFER,      /* limit: reads `count` rows at once; 0: all */
-	SQL_PLAN_LOCK,        /* limit: locks `count` rows; 0: all */
+	SQL_PLAN_LOCK,        /* locks rows in the order of `keys`, if any */
 	SQL_PLAN_STAGED,      /* limit: `left` has the first rows of `right` */
 	SQL_PLAN_RINGS,       /* rings: a table in the order of a distance */
 	SQL_PLAN_UNION,       /* inputs: in turn */

@@ -249,6 +249,8 @@ conflicts_with_earlier(const struct st_locks *l, const struct st_lock_want *w)
 static bool
 began_later(const struct st_lock_req *x, const struct st_lock_req *than)
 {
+	if (x->first || than->first)
+		return !x->first;
 	return x->since_us && than->since_us &&
 	       (int64_t)(x->since_us - than->since_us) > 0 &&
 	       !mutate("queue_by_arrival");

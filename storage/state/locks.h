@@ -79,6 +79,7 @@ struct st_lock_req {
 	/* When its owner began to wait, perhaps at another node; 0: unknown. It
 	 * queues ahead of the requests that began later. */
 	uint64_t since_us;
+	bool first; /* it queues ahead of all waiters without this flag */
 	/* Called by st_locks_release of another when this one is granted. */
 	void (*granted)(struct st_lock_req *req);
 	/* Set while it is unlisted; calls st_lock_req_init, without yielding.

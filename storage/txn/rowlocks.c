@@ -902,6 +902,30 @@ serve(struct st_node *n, struct arena *a, struct st_holder *h,
 	return some_rows(n, a, h, m, catalog, deadline_us, wanted, out);
 }
 
+/* CL_LOCK_AWAIT. The request queues first, so that no later holder delays it. A
+ * key set may cover the row without showing whose lock that is. */
+static struct err *
+await_holder(struct st_node *n, struct arena *a, struct st_holder *h,
+    const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
+    struct cl_rows *out)
+{
+	struct st_locks *locks = &n->rowlocks->locks;
+
+	end_reservation(n, h);
+	if (!m->holder || !list_empty(&locks->sets) ||
+	    st_locks_has(locks, &(struct st_lock_owner){.age = m->holder},
+		m->points->key, CL_ROW_NO_KEY_UPDATE)) {
+		struct st_held *x = held_new(n, a, h, m);
+
+		x->req.first = true;
+		out->reason = (uint8_t)take(
+		    n, h, x, m->waited_us, wait_end(n, m, deadline_us));
+		let_go(n, h, x);
+	}
+	return out->reason ? NULL
+			   : only_read(n, a, m, catalog, deadline_us, out);
+}
+
 /* The leader of a group has its locks. Sets out->reason if this node does not
  * lead all of them. */
 static struct err *
@@ -959,7 +983,8 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	struct err *e;
 
 	memset(out, 0, sizeof *out);
-	if (m->session.len != 16 || !m->age || mode_of(m) > CL_LOCK_PEEK ||
+	if (m->session.len != 16 || !m->age || mode_of(m) > CL_LOCK_AWAIT ||
+	    (mode_of(m) == CL_LOCK_AWAIT && m->n_points != 1) ||
 	    m->strength > CL_ROW_UPDATE)
 		return malformed(a);
 	TRY(check_leading(n, a, m, catalog, deadline_us, out));
@@ -972,7 +997,8 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 		out->reason = CL_REFUSE_LOCKED;
 		return NULL;
 	}
-	e = serve(n, a, h, m, catalog, deadline_us, out);
+	e = (mode_of(m) == CL_LOCK_AWAIT ? await_holder : serve)(
+	    n, a, h, m, catalog, deadline_us, out);
 	if (!m->n_points)
 		out->heirs = st_lock_heirs(n, m->age);
 	if (m->n_points && !m->wait_us &&

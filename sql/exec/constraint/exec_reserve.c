@@ -32,7 +32,7 @@ read_batch(struct reserve *r)
 	for (; n < most && !r->ended; n += !r->ended) {
 		struct val *row;
 
-		TRY(sql_pull(r->node.left, &row));
+		TRY(sql_pull_some(r->node.left, most - n, &row));
 		r->ended = !row;
 		if (row)
 			TRY(sql_store_add(r->batch, row));

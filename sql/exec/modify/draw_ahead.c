@@ -5,6 +5,7 @@
 #include "cluster/entry_table.h"
 #include "sql/constraint/ahead.h"
 #include "sql/constraint/exclusion.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/prediction.h"
@@ -183,12 +184,14 @@ keep_arbiter(const struct sql_arbiters *on, struct sql_ahead *next)
 static bool
 mark_locks(struct sql_batch *b, const struct sql_get_req *lookup)
 {
-	uint32_t mark = sql_lock_mark(b->x, lookup);
+	struct sql_lock_mark mark =
+	    sql_lock_mark(b->x->src, b->x->arena, &lookup->lock);
 
-	if (mark &&
-	    (b->x->plan->calls_routines || b->x->plan->has_side_effects))
+	if (!mark.savepoint)
+		return true;
+	if (b->x->plan->calls_routines || b->x->plan->has_side_effects)
 		return false;
-	b->lock_mark = mark;
+	b->lock_mark = arena_dup(b->x->arena, &mark, sizeof mark);
 	return true;
 }
 

@@ -1,7 +1,10 @@
 /* ON CONFLICT: the rows that proposed ones meet, and what becomes of these. */
 #include "base/map.h"
+#include "cluster/feature.h"
 #include "sql/access/usage.h"
 #include "sql/bind/modify/carried.h"
+#include "sql/constraint/lock_order.h"
+#include "sql/define/computed.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/exec_computed.h"
@@ -10,10 +13,6 @@
 #include "sql/exec/nested.h"
 #include "sql/exec/partition/route.h"
 #include "sql/trigger/fire.h"
-
-/* A batch that has backed off so often waits with its locks, or other writers
- * could starve it. */
-#define BACK_OFFS_MAX 16u
 
 /* DO UPDATE: what becomes of the row that is there; *wanted false when WHERE
  * or a trigger says no. */
@@ -60,9 +59,11 @@ static const struct sql_get_req to_update = {
  * snapshot fails if they, or their index entries, are newer than it; ... */
 static const struct sql_get_req to_see = {
     .lock.strength = SQL_ROW_FREE, .rewrites = true};
-/* ... but whoever has one locked may be about to give its key up. Then it is no
- * conflict: the INSERT waits, and finds out. */
-static const struct sql_get_req to_stay = {.lock.strength = SQL_ROW_KEY_SHARE,
+/* A lookup of entries with this request enters the read set. */
+static const struct sql_get_req to_rely_on;
+/* Below CL_FEATURE_ROW_HOLDERS, a row that is locked FOR UPDATE counts as
+ * absent, so that its INSERT waits for the lock and finds out. */
+static const struct sql_get_req to_peek = {.lock.strength = SQL_ROW_KEY_SHARE,
     .lock.wait = SQL_ROW_PEEK,
     .lock.always = true};
 
@@ -101,68 +102,12 @@ look_up(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		if (!owners[i].len)
 			continue;
 		es[i]->key = owners[i];
-		/* For DO NOTHING it is enough that there is one, unless it has
-		 * to be in the transaction's snapshot. */
+		/* For DO NOTHING it is enough that there is one. */
 		es[i]->old = es[i]->given;
-		if (es[i]->upsert || (x->src->repeatable && how == &to_see))
+		if (es[i]->upsert)
 			met[k++] = es[i];
 	}
 	return sql_read_edits(x, t, a, met, k, how);
-}
-
-uint32_t
-sql_lock_mark(const struct sql_exec *x, const struct sql_get_req *how)
-{
-	const struct sql_source_ops *ops = x->src->ops;
-
-	return ops->lock_mark ? ops->lock_mark(x->src, &how->lock) : 0;
-}
-
-static bool
-has_met(struct sql_edit *const *es, uint32_t n, struct str key)
-{
-	for (uint32_t i = 0; i < n; i++)
-		if (es[i]->old && str_eq(es[i]->key, key))
-			return true;
-	return false;
-}
-
-/* The lookup of DO UPDATE by a unique index. It locks the entries before their
- * rows, but the holder of a row may yet need its entry. So it backs off, and
- * waits for one lock at a time. A single upsert that has its row needs no lock
- * on the entry. */
-static struct err *
-lock_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
-    struct sql_edit **es, uint32_t n, const struct sql_get_req *how)
-{
-	struct sql_back_off back = {
-	    .mark = es[0]->lock_mark ? es[0]->lock_mark : sql_lock_mark(x, how),
-	    .row = n == 1 && es[0]->old ? es[0]->key : STR_NONE};
-	struct sql_get_req backing_off = *how, unlocked = *how;
-
-	es[0]->lock_mark = 0;
-	if (!back.mark)
-		return look_up(x, t, a, es, n, how, how);
-	backing_off.lock.back_off = &back;
-	unlocked.lock.strength = SQL_ROW_FREE;
-	for (uint32_t i = 0; i < (n > 1 ? BACK_OFFS_MAX : SQL_RETRY_MAX); i++) {
-		const struct sql_get_req *entries =
-		    back.row.len ? &unlocked : how;
-		struct err *e;
-
-		back.waited = false;
-		e = look_up(x, t, a, es, n, n > 1 ? &backing_off : entries,
-		    &backing_off);
-		if (back.waited)
-			continue;
-		if (e || !back.row.len || has_met(es, n, back.row))
-			return e;
-		/* That row has lost its value. */
-		x->src->ops->unlock_since(x->src, back.mark);
-		back.row = STR_NONE;
-	}
-	x->src->ops->unlock_since(x->src, back.mark);
-	return look_up(x, t, a, es, n, how, how);
 }
 
 static bool
@@ -176,6 +121,179 @@ has_lost_value(
 		       .vals = e->given, .key = e->given_key});
 }
 
+/* ---- DO NOTHING ---- */
+
+/* Requests the columns that t's unique indexes read. */
+static void
+want_unique_columns(
+    struct sql_exec *x, struct arena *a, struct sql_get_req *req)
+{
+	const struct cl_table *t = req->table;
+	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns);
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (sql_column_visible(&t->columns[i]) &&
+		    sql_unique_needs(x->env->catalog, t, t->columns[i].id))
+			ids[req->n_columns++] = t->columns[i].id;
+	req->columns = ids;
+}
+
+/* Returns the row by table column. Those that `req` omits are NULL. */
+static struct val *
+row_of(struct arena *a, const struct sql_get_req *req, const struct sql_row *r)
+{
+	const struct cl_table *t = req->table;
+	struct val *vals = NEW_N(a, struct val, t->n_columns + 1);
+
+	for (uint32_t i = 0, k = 0; i < t->n_columns; i++)
+		vals[i] =
+		    k < req->n_columns && req->columns[k] == t->columns[i].id
+			? r->stored[k++]
+			: val_null(t->columns[i].type);
+	return vals;
+}
+
+struct edit_list {
+	struct sql_edit **es;
+	uint32_t n;
+};
+
+/* Waits for the writers of the rows that were met by their primary keys, or
+ * else of those met by entries. Adds an edit to `doubtful` unless its row still
+ * conflicts. The read set gets the entry, and not the row that has it. */
+static struct err *
+await_writers(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct edit_list met, bool by_key, struct edit_list *doubtful)
+{
+	struct sql_get_req req = {.table = t,
+	    .fresh = true,
+	    .anywhere = !by_key,
+	    .rewrites = by_key || x->src->repeatable,
+	    .lock = {SQL_ROW_SHARE, SQL_ROW_WRITERS, .unrecorded = !by_key}};
+	struct sql_edit **es = NEW_N(a, struct sql_edit *, met.n);
+	struct str *keys = NEW_N(a, struct str, met.n);
+	const struct sql_unique *u;
+	struct sql_row *rows;
+	uint32_t n = 0;
+	bool *found;
+
+	for (uint32_t i = 0; i < met.n; i++) {
+		struct sql_edit *e = met.es[i];
+
+		if (by_key != ((e->on->all || e->on->pkey) &&
+				  str_eq(e->key, e->given_key)))
+			continue;
+		keys[n] = e->key;
+		es[n++] = e;
+	}
+	if (!n)
+		return NULL;
+	if (!by_key)
+		want_unique_columns(x, a, &req);
+	rows = NEW_N(a, struct sql_row, n);
+	found = NEW_N(a, bool, n);
+	TRY(x->src->ops->get(x->src, a, &req, keys, n, rows, found));
+	TRY(sql_unique_of(x, t, &u));
+	for (uint32_t i = 0; i < n; i++) {
+		if (found[i] && !by_key)
+			es[i]->old = row_of(a, &req, &rows[i]);
+		if (!found[i] || (!by_key && (x->src->repeatable ||
+						 sql_table_has_computed(t) ||
+						 has_lost_value(u, a, es[i]))))
+			doubtful->es[doubtful->n++] = es[i];
+	}
+	return NULL;
+}
+
+/* A row is a conflict only once no open transaction has written it, because
+ * that one may yet delete it or change its key. A row that still has its entry
+ * after the wait is not awaited again, so that later writers cannot starve the
+ * statement. */
+static struct err *
+confirm_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct edit_list met)
+{
+	for (int tries = 0; met.n; tries++) {
+		struct edit_list doubtful = {
+		    NEW_N(a, struct sql_edit *, met.n), 0};
+		struct str *awaited = NEW_N(a, struct str, met.n);
+
+		if (tries == SQL_RETRY_MAX)
+			return sql_lost_race(x->arena);
+		TRY(await_writers(x, t, a, met, true, &doubtful));
+		TRY(await_writers(x, t, a, met, false, &doubtful));
+		if (!doubtful.n)
+			break;
+		for (uint32_t i = 0; i < doubtful.n; i++)
+			awaited[i] = doubtful.es[i]->key;
+		TRY(look_up(
+		    x, t, a, doubtful.es, doubtful.n, &to_rely_on, &to_see));
+		met.n = 0;
+		for (uint32_t i = 0; i < doubtful.n; i++)
+			if (doubtful.es[i]->old &&
+			    !str_eq(doubtful.es[i]->key, awaited[i]))
+				met.es[met.n++] = doubtful.es[i];
+	}
+	return NULL;
+}
+
+static struct err *
+find_lasting(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t n)
+{
+	const struct cl_cluster *cluster = cl_catalog_cluster(x->env->catalog);
+	struct edit_list met = {NEW_N(a, struct sql_edit *, n), 0};
+
+	TRY(look_up(x, t, a, es, n, &to_see, &to_see));
+	for (uint32_t i = 0; i < n; i++)
+		if (es[i]->old)
+			met.es[met.n++] = es[i];
+	if (!met.n || (cluster && cluster->level >= CL_FEATURE_ROW_HOLDERS))
+		return confirm_met(x, t, a, met);
+	if (x->src->repeatable && !es[0]->on->pkey)
+		TRY(sql_read_edits(x, t, a, met.es, met.n, &to_see));
+	return look_up(x, t, a, met.es, met.n, &to_peek, &to_peek);
+}
+
+/* ---- DO UPDATE ---- */
+
+/* The lookup by a unique index locks an entry before its row, but the holder of
+ * the row may yet need the entry. So it waits for a row without that lock,
+ * which it no longer needs once it has the row. */
+static struct err *
+lock_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit **es, uint32_t n, const struct sql_get_req *how)
+{
+	struct sql_get_req at_once = *how, unlocked = *how;
+	struct sql_lock_mark mark = {0};
+	const struct sql_unique *u;
+	bool busy;
+
+	if (n == 1 && !how->lock.busy)
+		mark = es[0]->lock_mark ? *es[0]->lock_mark
+					: sql_lock_mark(x->src, a, &how->lock);
+	es[0]->lock_mark = NULL;
+	if (!mark.savepoint)
+		return look_up(x, t, a, es, n, how, how);
+	TRY(sql_unique_of(x, t, &u));
+	at_once.lock.busy = &busy;
+	unlocked.lock.strength = SQL_ROW_FREE;
+	for (int tries = 0; tries < SQL_RETRY_MAX; tries++) {
+		struct err *e;
+
+		busy = false;
+		e = look_up(x, t, a, es, 1, how, &at_once);
+		if (!busy)
+			return e;
+		sql_unlock_since(x->src, mark);
+		TRY(look_up(x, t, a, es, 1, &unlocked, how));
+		if (es[0]->old && !has_lost_value(u, a, es[0]))
+			return NULL;
+		sql_unlock_since(x->src, mark);
+	}
+	return sql_lost_race(x->arena);
+}
+
 /* An entry and its row are read one after the other, and the commit checks only
  * the row. So DO UPDATE looks again if the row has another value by then. If
  * that finds the same version of the row, the entry does belong to it. */
@@ -185,8 +303,9 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 {
 	const struct sql_unique *u;
 
-	if (!es[0]->upsert || es[0]->on->pkey || es[0]->on->all ||
-	    t->partitioning.strategy)
+	if (!es[0]->upsert && !t->partitioning.strategy)
+		return find_lasting(x, t, a, es, n);
+	if (es[0]->on->pkey || es[0]->on->all || t->partitioning.strategy)
 		return look_up(x, t, a, es, n, how, how);
 	TRY(lock_met(x, t, a, es, n, how));
 	TRY(sql_unique_of(x, t, &u));
@@ -249,25 +368,42 @@ sql_conflict_lookup(const struct sql_batch *b)
 	if (sets_key(b))
 		locking.lock.strength = SQL_ROW_UPDATE;
 	/* No write would wait for a row that WHERE or a trigger rejects. */
-	locking.lock.always = b->where || sql_fires_before_row(b->on_update);
+	locking.lock.always =
+	    b->contended || b->where || sql_fires_before_row(b->on_update);
 	return locking;
+}
+
+struct finding {
+	struct sql_lock_batch batch;
+	struct sql_batch *b;
+	struct sql_edit **es;
+};
+
+static struct err *
+find_some(struct sql_lock_batch *batch, size_t from, size_t n, bool *busy)
+{
+	const struct finding *f = CONTAINER(batch, struct finding, batch);
+	struct sql_get_req how = {.lock = batch->how};
+
+	how.lock.busy = busy;
+	return sql_find_met(
+	    f->b->x, f->b->table, f->b->arena, f->es + from, (uint32_t)n, &how);
 }
 
 static struct err *
 find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 {
-	struct sql_edit **met = NEW_N(b->arena, struct sql_edit *, n + 1);
-	struct sql_get_req locking = sql_conflict_lookup(b);
-	uint32_t k = 0;
+	struct finding f = {.b = b, .es = es};
 
-	if (b->ch->conflict == SQL_DO_UPDATE)
-		return sql_find_met(b->x, b->table, b->arena, es, n, &locking);
-	TRY(sql_find_met(b->x, b->table, b->arena, es, n, &to_see));
-	for (uint32_t i = 0; i < n; i++)
-		if (es[i]->old)
-			met[k++] = es[i];
-	return k ? sql_find_met(b->x, b->table, b->arena, met, k, &to_stay)
-		 : NULL;
+	f.batch = (struct sql_lock_batch){.src = b->x->src,
+	    .arena = b->arena,
+	    .how = sql_conflict_lookup(b).lock,
+	    .order = es[0]->order,
+	    .n = n,
+	    .lock = find_some};
+	return b->ch->conflict == SQL_DO_UPDATE
+		   ? sql_lock_in_order(&f.batch)
+		   : sql_find_met(b->x, b->table, b->arena, es, n, &to_see);
 }
 
 struct err *

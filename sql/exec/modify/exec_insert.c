@@ -11,6 +11,7 @@
 #include "sql/exec/nested.h"
 #include "sql/exec/partition/route.h"
 #include "sql/exec/spill/store.h"
+#include "sql/plan/traits.h"
 #include "sql/routine/effects.h"
 #include "sql/trigger/fire.h"
 
@@ -111,16 +112,6 @@ keep_returning(struct sql_batch *b)
 static const struct sql_get_req to_lock = {
     .lock.strength = SQL_ROW_NO_KEY_UPDATE, .lock.always = true};
 
-/* After a lost race, so that the next round does not lose again. Its lookup may
- * release these locks to back off, unless it works on a partition's copies. */
-static struct err *
-lock_rows(struct sql_batch *b, struct sql_edit **es, uint32_t n)
-{
-	if (!b->table->partitioning.strategy)
-		es[0]->lock_mark = sql_lock_mark(b->x, &to_lock);
-	return sql_read_edits(b->x, b->table, b->arena, es, n, &to_lock);
-}
-
 /* Outside a block, DO UPDATE computes rows before it has their locks. An error
  * then counts only if the rows are unchanged once they are locked. */
 static struct err *
@@ -219,21 +210,44 @@ write_edits(struct sql_batch *b, struct sql_edit **left, uint32_t n, bool last)
 		if (!n)
 			return NULL;
 		lost = n < before ? 0 : lost + 1;
-		if (lost == 1 && b->ch->conflict == SQL_DO_UPDATE)
-			TRY(lock_rows(b, left, n));
+		b->contended |= lost > 0;
 	}
 	return sql_lost_race(b->x->arena);
+}
+
+/* Whether the statement decides the order of q's rows. Otherwise the shards do,
+ * and it differs from run to run. COPY has no query. */
+static bool
+has_own_order(struct sql_exec *x, const struct sql_query *q)
+{
+	while (
+	    q && !q->n_sort && q->n_rels == 1 && !q->grouped && !q->distinct) {
+		const struct sql_rel *r = q->rels[0];
+
+		if (r->kind == SQL_REL_QUERY)
+			q = r->query;
+		else if (r->kind == SQL_REL_CTE && !r->with->change)
+			q = r->with->query;
+		else
+			break;
+	}
+	return !q || q->n_sort || !(sql_input_traits(x, q) & SQL_READS_TABLE);
 }
 
 static struct err *
 write_rows(struct sql_batch *b, bool last)
 {
 	struct sql_edit **all = NEW_N(b->arena, struct sql_edit *, b->n + 1);
+	enum sql_lock_order order = SQL_BACKING_OFF;
 	uint32_t n;
 
 	b->writing = true;
-	for (uint32_t i = 0; i < b->n; i++)
+	if (b->n > 1 && has_own_order(b->x, b->ch->query))
+		order = sql_given_order(b->x, b->arena);
+	for (uint32_t i = 0; i < b->n; i++) {
 		all[i] = &b->rows[i];
+		all[i]->order = order;
+	}
 	if (b->ch->conflict != SQL_DO_ERROR)
 		b->postponed = NEW_N(b->arena, struct sql_edit *, b->n + 1);
 	TRY(write_edits(b, all, b->n, last));

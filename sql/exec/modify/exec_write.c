@@ -112,6 +112,8 @@ add(struct writing *wr, struct gathered *g, struct sql_edit *e,
 	g->w[g->n].tied = wr->unique || wr->ties || moves(e) || e->leaves;
 	g->w[g->n].whole = wr->ties != NULL;
 	g->w[g->n].edit = wr->edit;
+	g->w[g->n].order = e->order;
+	g->w[g->n].yields = e->on && !e->upsert;
 	g->of[g->n++] = e;
 }
 

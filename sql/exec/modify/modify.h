@@ -73,8 +73,6 @@ bool sql_foresee_writes(struct sql_exec *x, const struct cl_table *t,
 /* ---- exec_conflict.c ---- */
 /* Returns how ON CONFLICT first looks up the keys of the batch. */
 struct sql_get_req sql_conflict_lookup(const struct sql_batch *b);
-/* Returns the source's mark for the locks of such a lookup, or 0. */
-uint32_t sql_lock_mark(const struct sql_exec *x, const struct sql_get_req *how);
 
 /* ---- draw_ahead.c ---- */
 /* May draw the reserved sequence values of the waiting rows, which must get

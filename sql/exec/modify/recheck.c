@@ -4,12 +4,20 @@
 #include "base/mutate.h"
 #include "cluster/system_column.h"
 #include "expr/scalar/tid.h"
+#include "sql/bind/compatibility.h"
 #include "sql/constraint/vanished.h"
 #include "sql/exec/partition/route.h"
 #include "sql/trigger/fire.h"
 
 /* A statement follows one row through at most so many transactions. */
 #define HOPS_MAX 64
+
+enum sql_lock_order
+sql_given_order(struct sql_exec *x, struct arena *a)
+{
+	return sql_written_for(a, x->env, SQL_RELEASE_11) ? SQL_BACKING_OFF
+							  : SQL_IN_GIVEN_ORDER;
+}
 
 /* The rows whose newest version is not known yet. */
 struct pending {

@@ -5,6 +5,10 @@
 
 #include "sql/exec/exec_int.h"
 
+/* Returns how to lock rows whose order the statement prescribes. A program of
+ * 0.5.0 may rely on statements in different orders not to deadlock. */
+enum sql_lock_order sql_given_order(struct sql_exec *x, struct arena *a);
+
 struct sql_recheck {
 	struct str key; /* in: where the row was read; out: where it is now */
 	cl_stamp stamp; /* in: of the version that was read; 0: unknown */

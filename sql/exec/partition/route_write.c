@@ -226,6 +226,43 @@ announce(const struct groups *gs, const struct group *g)
 	return g;
 }
 
+/* The groups are written one after the other. So this first locks the keys of
+ * an INSERT in the order of its rows. An upsert has done that in its lookup.
+ * Clears *all as sql_source_ops.lock_writes does. */
+static struct err *
+lock_new_rows(
+    const struct groups *gs, const struct piece *pieces, uint32_t n, bool *all)
+{
+	struct sql_source *src = gs->x->src;
+	struct sql_writes ws = {0};
+
+	if (gs->first == gs->last || n > ANNOUNCED_MAX || !src->locks_rows ||
+	    !src->ops->lock_writes || pieces->edit.order == SQL_IN_KEY_ORDER ||
+	    pieces->edit.upsert)
+		return NULL;
+	for (const struct group *g = gs->first; g; g = g->next) {
+		struct sql_ahead own = {0};
+
+		if (g->leaf->table->series.window_us ||
+		    !sql_foresee_writes(gs->x, g->leaf->table, gs->arena, g->es,
+			g->n, false, &own))
+			return NULL;
+		for (size_t i = 0; i < own.n_writes; i++) {
+			struct sql_write w = own.writes[i];
+
+			w.edit = (uint32_t)(CONTAINER(g->es[w.edit],
+						struct piece, edit) -
+					    pieces);
+			ws.items = arena_more(gs->arena, ws.items, ws.n,
+			    &ws.cap, sizeof *ws.items);
+			ws.items[ws.n++] = w;
+		}
+	}
+	src->ops->ahead(src, gs->arena,
+	    &(struct sql_ahead){.writes = ws.items, .n_writes = ws.n});
+	return src->ops->lock_writes(src, gs->arena, ws.items, ws.n, all);
+}
+
 /* Leaves in each group the edits that were not done. */
 static struct err *
 write_groups(const struct groups *gs, bool last, bool *complete)
@@ -325,7 +362,7 @@ write_routed(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	struct piece *pieces = NEW_N(a, struct piece, *n + 1), *arrivals = NULL;
 	uint32_t left = 0;
 	bool *stale = NEW_N(a, bool, *n + 1);
-	bool complete, ends;
+	bool complete, ends, locked = true;
 
 	TRY(lock_moving(&gs, es, *n, stale));
 	for (uint32_t i = 0; i < *n; i++) {
@@ -343,6 +380,9 @@ write_routed(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		if (!stale[i])
 			TRY(add_piece(&gs, &e, &pieces[i]));
 	}
+	TRY(lock_new_rows(&gs, pieces, *n, &locked));
+	if (!locked)
+		return NULL;
 	/* The rows of one partition commit in the same round trip. */
 	ends = last && gs.first && gs.first == gs.last && !arrivals &&
 	       !(x->family && sql_ties_noted(x));

@@ -1,0 +1,301 @@
+#include "gateway/txn/write_lookup.h"
+
+#include "base/mutate.h"
+#include "cluster/pending.h"
+#include "cluster/row.h"
+#include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
+#include "gateway/lock/uses.h"
+#include "gateway/txn/conflict.h"
+#include "gateway/txn/exclusion.h"
+#include "gateway/txn/guess.h"
+#include "gateway/txn/later_index.h"
+#include "gateway/txn/new_parent.h"
+#include "gateway/worker/worker.h"
+#include "sql/constraint/lock_order.h"
+#include "sql/constraint/unique.h"
+
+/* Its items are the edits, each with the writes of its row and its entries. */
+struct lookup {
+	struct sql_lock_batch batch;
+	struct writing *wr;
+	size_t *kinds; /* the first write of each set that is alike */
+	size_t n_kinds;
+	struct str *keys; /* room for those of one get, ... */
+	size_t *at;       /* ... and for the positions of their writes */
+	bool may_yield;
+	/* Of the present step: its edits, and its sql_lock_req.busy. */
+	size_t first_edit, end_edit;
+	bool *busy;
+};
+
+static const struct gw_row_change *
+change_now(const struct writing *wr, const struct sql_write *w)
+{
+	return gw_overlay_get(wr->os->overlay, w->table->id, w->key);
+}
+
+static enum sql_row_lock
+lock_for(const struct sql_write *w)
+{
+	return w->kind == SQL_UPDATE && w->key_stays ? SQL_ROW_NO_KEY_UPDATE
+						     : SQL_ROW_UPDATE;
+}
+
+/* Can both be looked at in one request? A row that moves is locked before its
+ * new key, which the holder of the row may be about to insert. */
+static bool
+is_alike(const struct sql_write *x, const struct sql_write *y)
+{
+	return x->table == y->table && lock_for(x) == lock_for(y) &&
+	       (x->table->index ||
+		   (x->kind == SQL_INSERT) == (y->kind == SQL_INSERT));
+}
+
+/* Whether the transaction is known to have locked another version of the row
+ * than the one that w was made of, as a subquery with FOR UPDATE does after a
+ * wait. */
+static bool
+is_outdated(const struct writing *wr, const struct sql_write *w)
+{
+	const struct gw_row_change *c =
+	    gw_overlay_any(wr->os->overlay, w->table->id, w->key);
+	struct cl_row_head head;
+	struct str row;
+
+	if (c && c->cond == GW_IF_STAMP && c->stamp != w->stamp)
+		return true;
+	return gw_rowlocks_value(
+		   wr->os->src.stmt->locks, w->table, w->key, &row) &&
+	       (!cl_row_head(row, &head) || head.stamp != w->stamp);
+}
+
+/* During a schema change or a table lock, a block locks its first row in a
+ * table without a primary key. It then waits instead of failing at COMMIT. */
+static bool
+must_pass_barrier(const struct writing *wr, const struct sql_write *w)
+{
+	const struct gw_stmt *s = wr->os->src.stmt;
+
+	return s->locks && !cl_table_has_key(w->table) &&
+	       (w == wr->w || w[-1].table != w->table) &&
+	       !gw_rowlocks_in_table(s->locks, w->table->id) &&
+	       (cl_pending_any(gw_catalog_now(s->worker->catalog)) ||
+		   gw_gates_show_lock(s, w->table));
+}
+
+enum sql_row_lock
+gw_write_lock_held(const struct gw_stmt *s, const struct sql_write *w)
+{
+	enum sql_row_lock has = gw_rowlocks_has(s->locks, w->table->id, w->key);
+	enum sql_row_lock due =
+	    gw_guesses_lock(s->ops->guesses, w->table->id, w->key);
+
+	return has > due ? has : due;
+}
+
+/* An INSERT finds out whether its key is taken; rows that are changed get their
+ * locks. What the transaction has touched it has looked at, but it may need a
+ * stronger lock now. */
+static bool
+must_look(const struct writing *wr, const struct sql_write *w)
+{
+	const struct gw_rowlocks *locks = wr->os->src.stmt->locks;
+	enum sql_row_lock has;
+	bool touched;
+
+	if (!locks && !wr->rereads && w->kind != SQL_INSERT &&
+	    !sql_unique_is_guard(w))
+		return false;
+	touched = change_now(wr, w) != NULL;
+	has = locks ? gw_write_lock_held(wr->os->src.stmt, w) : SQL_ROW_FREE;
+	if (wr->rereads)
+		return !touched && w->kind != SQL_INSERT && w->stamp &&
+		       !w->table->index && !wr->changed[w - wr->w];
+	if (sql_unique_is_guard(w))
+		return !touched;
+	if (gw_adds_exclusion(w))
+		return false;
+	if (w->kind == SQL_INSERT && !touched && must_pass_barrier(wr, w))
+		return true;
+	if (w->kind == SQL_INSERT && !touched)
+		/* A random key of 64 bits is not looked for: COMMIT does that.
+		 */
+		return cl_table_has_key(w->table) &&
+		       (!w->looked || (locks && has < SQL_ROW_NO_KEY_UPDATE)) &&
+		       (has || !gw_is_below_new_parent(wr->os->src.stmt,
+				   wr->arena, wr->os->overlay, w));
+	if (!locks || w->table->series.window_us)
+		return false;
+	if (has && !touched && w->stamp && is_outdated(wr, w))
+		return true;
+	return has < lock_for(w) && (has || !touched);
+}
+
+static bool
+any(const bool *found, size_t n)
+{
+	while (n-- > 0)
+		if (found[n])
+			return true;
+	return false;
+}
+
+/* Whether w inserts a key that had a row when the transaction locked it. The
+ * lock may have been lost since, and COMMIT cannot take back a false 23505. */
+static bool
+was_taken(const struct writing *wr, const struct sql_write *w)
+{
+	const struct gw_rowlocks *locks = wr->os->src.stmt->locks;
+	struct str row;
+
+	return w->kind == SQL_INSERT && locks &&
+	       gw_rowlocks_value(locks, w->table, w->key, &row) && row.len;
+}
+
+/* Those from w[from] on that are of its table and want its lock, as the cluster
+ * has them, locked in a block. What is written is not remembered as read: it
+ * has conditions of its own. A key that is taken stays as it is, so that this
+ * has to. */
+static struct err *
+look_below(struct lookup *l, size_t from)
+{
+	struct writing *wr = l->wr;
+	struct sql_source *cluster = wr->os->cluster;
+	struct gw_reads *reads = wr->os->rules.reads;
+	struct sql_get_req what = {.table = wr->w[from].table,
+	    .lock.strength = lock_for(&wr->w[from]),
+	    .lock.busy = l->busy,
+	    .untouched = !wr->rereads && !wr->w[from].table->index};
+	struct str *keys = l->keys;
+	size_t *at = l->at;
+	struct sql_row *rows;
+	bool *found;
+	size_t n = 0;
+
+	for (size_t i = from; i < wr->n; i++) {
+		if (wr->w[i].edit < l->first_edit ||
+		    wr->w[i].edit >= l->end_edit ||
+		    !is_alike(&wr->w[i], &wr->w[from]) ||
+		    !must_look(wr, &wr->w[i]))
+			continue;
+		/* This makes the leader answer, not the row that was kept. */
+		what.lock.relies |= wr->rereads || was_taken(wr, &wr->w[i]) ||
+				    sql_unique_is_guard(&wr->w[i]);
+		what.untouched &= wr->w[i].stamp != 0;
+		keys[n] = wr->w[i].key;
+		at[n++] = i;
+	}
+	if (!n)
+		return NULL;
+	rows = NEW_N(wr->arena, struct sql_row, n);
+	found = NEW_N(wr->arena, bool, n);
+	TRY(cluster->ops->get(cluster, wr->arena, &what, keys, n, rows, found));
+	/* Whoever has locked a row may be about to give its key up. */
+	if (what.lock.strength == SQL_ROW_UPDATE && any(found, n) &&
+	    !wr->os->src.stmt->locks && gw_rowlocks_of(wr->os->src.stmt))
+		TRY(cluster->ops->get(
+		    cluster, wr->arena, &what, keys, n, rows, found));
+	for (size_t i = 0; i < n; i++) {
+		const struct sql_write *w = &wr->w[at[i]];
+
+		if (change_now(wr, w))
+			continue;
+		if (w->kind == SQL_INSERT)
+			wr->taken[at[i]] = found[i];
+		else if (w->stamp)
+			wr->changed[at[i]] =
+			    !found[i] || rows[i].stamp != w->stamp;
+		else if (sql_unique_is_guard(w))
+			wr->changed[at[i]] = found[i];
+		wr->yielded |=
+		    l->may_yield && wr->taken[at[i]] && w->yields && w->looked;
+		if (wr->taken[at[i]])
+			TRY(gw_conflict_unseen(
+			    wr->os, wr->arena, w->table, rows[i].stamp));
+		if (wr->taken[at[i]] && reads)
+			TRY(gw_reads_row(
+			    reads, wr->arena, w->table, w->key, rows[i].stamp));
+	}
+	return NULL;
+}
+
+/* The build of an index may fail while a statement writes its entries. */
+static struct err *
+look_unless_abandoned(struct lookup *l, size_t from)
+{
+	struct gw_stmt *s = l->wr->os->src.stmt;
+	const struct cl_table *t = l->wr->w[from].table;
+	struct err *e =
+	    gw_entries_abandoned(s, s->catalog, t) ? NULL : look_below(l, from);
+
+	if (!e || !s->stale || !gw_entries_refused(s, s->catalog, t))
+		return e;
+	s->stale = false;
+	return NULL;
+}
+
+/* Rows are locked before their unique values. */
+static struct err *
+look_at_edits(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
+{
+	struct lookup *l = CONTAINER(b, struct lookup, batch);
+	struct sql_lock_mark mark = {0};
+
+	l->first_edit = from;
+	l->end_edit = from + n;
+	l->busy = busy;
+	if (l->may_yield)
+		mark = sql_lock_mark(b->src, b->arena, &b->how);
+	for (size_t k = 0; k < l->n_kinds && !l->wr->yielded; k++)
+		TRY(look_unless_abandoned(l, l->kinds[k]));
+	b->stop = l->wr->yielded;
+	if (b->stop)
+		sql_unlock_since(b->src, mark);
+	return NULL;
+}
+
+static void
+add_write(struct lookup *l, size_t i)
+{
+	const struct sql_write *w = l->wr->w;
+	size_t k = 0;
+
+	if (w[i].edit >= l->batch.n)
+		l->batch.n = (size_t)w[i].edit + 1;
+	while (k < l->n_kinds && !is_alike(&w[l->kinds[k]], &w[i]))
+		k++;
+	if (k == l->n_kinds)
+		l->kinds[l->n_kinds++] = i;
+}
+
+struct err *
+gw_writes_look_up(struct writing *wr)
+{
+	struct lookup l = {.wr = wr};
+
+	wr->looked_up = true;
+	if (!wr->n)
+		return NULL;
+	l.batch = (struct sql_lock_batch){.src = &wr->os->src.base,
+	    .arena = wr->arena,
+	    .how.strength = SQL_ROW_UPDATE,
+	    .order = wr->w->order,
+	    .lock = look_at_edits};
+	l.kinds = arena_alloc_raw(wr->arena, wr->n * sizeof *l.kinds);
+	l.keys = arena_alloc_raw(wr->arena, wr->n * sizeof *l.keys);
+	l.at = arena_alloc_raw(wr->arena, wr->n * sizeof *l.at);
+	l.may_yield = wr->w->yields && wr->os->src.stmt->locks;
+	for (size_t i = 0; i < wr->n; i++)
+		add_write(&l, i);
+	TRY(gw_new_parent_probe(wr->os, wr->arena, wr->w));
+	TRY(sql_lock_in_order(&l.batch));
+	/* A row whose lock was lost with its leader may have changed, and taken
+	 * the key or value itself. That is a conflict and not a duplicate. */
+	wr->rereads = !wr->yielded && any(wr->taken, wr->n) &&
+		      !mutate("duplicate_of_own_row");
+	if (wr->rereads)
+		TRY(look_at_edits(&l.batch, 0, l.batch.n, NULL));
+	wr->rereads = false;
+	return NULL;
+}

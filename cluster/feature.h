@@ -327,5 +327,8 @@
 /* Row locks outlast a failed precondition, and a transaction ends only when the
  * nodes have released them. */
 #define CL_FEATURE_ORDERED_UNLOCK 12u
+/* Gateways report which locked rows are written, and nodes serve CL_LOCK_AWAIT.
+ */
+#define CL_FEATURE_ROW_HOLDERS 12u
 
 #endif

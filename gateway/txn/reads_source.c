@@ -140,7 +140,7 @@ reads_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
 		rows[i].stamp = 0;
 	TRY(rs->below->ops->get(rs->below, a, what, keys, n, rows, found));
 	/* gw_conflict_parents records the outcome of a foreign key check. */
-	if (races_backfill(what) || what->lock.stays)
+	if (races_backfill(what) || what->lock.stays || what->lock.unrecorded)
 		return NULL;
 	for (size_t i = 0; i < n; i++) {
 		/* Whether it is there was not looked at. */

@@ -204,6 +204,11 @@ gw_session_end(struct gw_session *s)
 	s->running = false;
 	s->stmt = NULL;
 	s->transactions_ended += s->txn == GW_TXN_IDLE;
+	/* A late cancel must not cut short the wait for the release. */
+	if (!gw_activity_ending(s))
+		fiber_uncancel(s->fiber);
+	gw_rowlocks_end(s->ops.locks);
+	s->ops.locks = NULL;
 	if (s->times_waits)
 		fiber_time_waits(NULL, NULL);
 	s->times_waits = false;
@@ -211,8 +216,6 @@ gw_session_end(struct gw_session *s)
 	/* A cancel that came too late is for nobody. */
 	if (!gw_activity_ending(s))
 		fiber_uncancel(s->fiber);
-	gw_rowlocks_end(s->ops.locks);
-	s->ops.locks = NULL;
 }
 
 static void

@@ -229,7 +229,7 @@ def a_flood_neither_blocks_nor_hides_others():
 
 
 @claim
-def the_log_has_the_events_that_a_transaction_omits():
+def the_log_has_every_event_of_a_large_transaction():
     with Server() as s:
         s.sql("create table t (); create role r password '%s'" % SECRET)
         line, = s.lines("recorded", command="CREATE ROLE")
@@ -241,10 +241,9 @@ def the_log_has_the_events_that_a_transaction_omits():
         s.sql(first + """; do $$ begin for i in 1..1100 loop
             execute format('comment on table t is %L', i || repeat('y', 1950));
         end loop; end $$""")
-        equal(s.sql("select from skaidb.events where statement like '%x end%'"), [])
+        equal(s.sql("select from skaidb.events where statement like '%x end%'"), [()])
         wait_for(lambda: len(s.lines("recorded", command="COMMENT")) == 1101, 60, "all")
-        equal(len(s.lines("uncommitted")), 1101)
-        check(s.lines("uncommitted", statement=first))
+        check(s.lines("recorded", statement=first))
         equal(s.lines("recorded", command="DROP TABLE"), [])
 
 

@@ -292,7 +292,7 @@ def stored_values_follow_the_database_of_their_table():
         again = Database(admin.ports, "restored_old")
         again(*map(restore.format, ("gap", "turned", "twice", "calls")))
         check_calls(again, "calls", former)
-        for clause in "0", "12", "11 template restored_old":
+        for clause in "0", "13", "11 template restored_old":
             again.close()
             equal(admin.state("create database d compatibility_level " + clause),
                   "22023")

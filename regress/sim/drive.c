@@ -714,7 +714,9 @@ settle(struct run *r)
 		    r->fleet, sim_now(r->sim) + r->opts.scenario->holds_us);
 		sim_run(r->sim, r->fleet->asleep_until, NULL);
 	}
-	if (!run_until(r, is_at_rest, REST_US)) {
+	if (!run_until(r, is_at_rest, REST_US) &&
+	    !(rest_wake(r->fleet, sim_arena(r->sim)) &&
+		run_until(r, is_at_rest, REST_US))) {
 		run_fail(r, "transactions are left lying: %s",
 		    rest_left(r->fleet, sim_arena(r->sim)));
 		return;

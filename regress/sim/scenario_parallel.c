@@ -10,7 +10,7 @@
 #define MS     SCRIPT_MS
 #define GROUPS 8u
 #define KEYS   40u
-#define ROUNDS 3u
+#define ROUNDS 10u
 #define CREATE "CREATE TABLE IF NOT EXISTS wide (k int PRIMARY KEY, v int)"
 #define FILL                                                                   \
 	"INSERT INTO wide SELECT generate_series(0, %u), 0 "                   \

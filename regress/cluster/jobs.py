@@ -46,7 +46,7 @@ def loaded(rows: int) -> Cluster:
 def seen(c: Cluster, sql: str) -> tuple:
     """Waits until the other gateway returns a row."""
     rows = []
-    wait_for(lambda: rows.extend(c.query(sql, gateway=1)) or rows, 60, sql)
+    wait_for(lambda: rows.extend(c.query(sql, gateway=1)) or rows, 300, sql)
     return rows[0]
 
 

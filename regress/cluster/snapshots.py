@@ -188,9 +188,12 @@ def moves():
 
 @claim
 def a_block_keeps_its_snapshot_through_a_move():
-    cluster.query("create table moved (id int primary key, cents int, tag int unique) "
-                  "with (nodes = ['skai1']); create index on moved (cents);"
-                  "insert into moved select g, 100, g from generate_series(1, 200) g")
+    # The previous claim may have restarted this node a moment ago.
+    wait_for(lambda: not cluster.refusal(
+        "create table moved (id int primary key, cents int, tag int unique) "
+        "with (nodes = ['skai1']); create index on moved (cents);"
+        "insert into moved select g, 100, g from generate_series(1, 200) g"),
+        60, "the table is created on skai1")
     accounts("stays")
     cur = session("begin isolation level repeatable read")
     first, other = views_of(cur, "moved"), views_of(cur, "stays")

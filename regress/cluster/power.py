@@ -183,9 +183,7 @@ def program_with_mutations():
                         "skaidb-storage")
 
 
-@claim
-def nodes_that_answer_before_they_flush_are_found_out():
-    program = program_with_mutations()
+def loses_rows(program):
     with Cluster(nodes=3, gateways=2) as c:
         c.wait_voters(3)
         c.disks = [Disk(node, "SKAIDB_MUTATE=append_unflushed")
@@ -206,8 +204,15 @@ def nodes_that_answer_before_they_flush_are_found_out():
         except Failed as e:
             check("lost, though acknowledged" in str(e) or
                   "every writer goes on" in str(e), e)
-            return
-        check(False, "every row is there")
+            return True
+        return False
+
+
+@claim
+def nodes_that_answer_before_they_flush_are_found_out():
+    # The power must fail between an answer and its flush, which it can miss.
+    program = program_with_mutations()
+    check(any(loses_rows(program) for _ in range(10)), "every row is there")
 
 
 def after():

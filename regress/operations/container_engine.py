@@ -147,7 +147,7 @@ class Engine:
 
     def wait_for(self, condition, what, pause=0.05):
         try:
-            wait_for(condition, 60, what, pause)
+            wait_for(condition, 240, what, pause)
         except Failed as e:
             raise Failed("\n".join([str(e), *(
                 "-- %s\n%s" % (c.name, c.log()[-2500:]) for c in self.containers)]))

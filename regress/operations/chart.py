@@ -567,7 +567,7 @@ def finish_upgrade(site, writer, deploy):
     check("requires SSL" in failure(site.ask, "", sslmode="disable"))
     site.ask("alter cluster set feature level 12")
     equal(site.ask("select id, level from skaidb.cluster order by 1"),
-          [(1, 11), (2, 11), (3, 11)])
+          [(1, 12), (2, 12), (3, 12)])
     equal(site.ask("select distinct setting from skaidb.settings "
                    "where name = 'tls.cluster'"), [("required",)])
     writer.verify()

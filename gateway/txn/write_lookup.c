@@ -42,7 +42,7 @@ lock_for(const struct sql_write *w)
 						     : SQL_ROW_UPDATE;
 }
 
-/* Can both be looked at in one request? A row that moves is locked before its
+/* Whether one request can look up both. A row that moves is locked before its
  * new key, which the holder of the row may be about to insert. */
 static bool
 is_alike(const struct sql_write *x, const struct sql_write *y)
@@ -191,7 +191,7 @@ look_below(struct lookup *l, size_t from)
 	rows = NEW_N(wr->arena, struct sql_row, n);
 	found = NEW_N(wr->arena, bool, n);
 	TRY(cluster->ops->get(cluster, wr->arena, &what, keys, n, rows, found));
-	/* Whoever has locked a row may be about to give its key up. */
+	/* The holder of a row's lock may be about to free its key. */
 	if (what.lock.strength == SQL_ROW_UPDATE && any(found, n) &&
 	    !wr->os->src.stmt->locks && gw_rowlocks_of(wr->os->src.stmt))
 		TRY(cluster->ops->get(

@@ -267,6 +267,9 @@ mislead(struct client *c)
 		restart_all_but(c, down);
 	/* A client that only the correction releases must exceed its limit. */
 	client_sleep(c, LIMIT_US + SECOND);
+	/* In a short run, the other clients may end during the disruption. */
+	if (!((const struct state *)c->run->state)->served)
+		use(c);
 	expect_no_harm(c);
 	fleet_heal(f);
 	await_recovery(c);

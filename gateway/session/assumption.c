@@ -42,7 +42,7 @@ suits_statement(const struct gw_session *s)
 	       (p == at || p->st->stmt->kind == SQL_STMT_EXECUTE) &&
 	       !at->run->taken && !at->run->exhausted &&
 	       gw_has_level(s->stmt, CL_FEATURE_PREDICTED_KEYS) &&
-	       gw_restart_has_nothing_to_retract(p) &&
+	       gw_restart_possible(p, GW_CAUSE_ASSUMPTION) &&
 	       sql_may_assume_draw(at->plan->catalog, at->plan->prepared);
 }
 
@@ -184,7 +184,7 @@ end_unconfirmed(struct gw_portal *p, struct err **e)
 	if (!call->assumed.restarts || !err_is(*e, ERRCODE_INTERNAL_ERROR))
 		return false;
 	memcpy(s->seed, s->assumption->seed, sizeof s->seed);
-	return gw_restart_has_nothing_to_retract(p);
+	return gw_restart_possible(p, GW_CAUSE_ASSUMPTION);
 }
 
 /* Drawn values are kept only for the next attempt. A later one may have waited

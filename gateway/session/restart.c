@@ -30,6 +30,32 @@ struct restart {
 	bool assumed_wrongly; /* the last attempt has */
 };
 
+static bool
+has_retractable_rows(const struct gw_portal *p)
+{
+	return p->run->fresh && p->session->flushes == p->run->flushes &&
+	       (p->run->sink ? p->run->sink->retract != NULL
+			     : p->run->restartable);
+}
+
+bool
+gw_restart_possible(const struct gw_portal *p, enum gw_restart_cause cause)
+{
+	const struct gw_portal *at = p->run->owns_inner ? p->inner : p;
+	const struct sql_prepared *q = at->plan ? at->plan->prepared : NULL;
+	struct gw_restart_facts x = {.is_utility = !q || q->utility,
+	    .calls_volatile = q && q->calls_volatile,
+	    .is_fresh = p->run->fresh};
+
+	if (at->stmt.applied || (p->run->sent && !has_retractable_rows(p)))
+		x.state = GW_IRREVOCABLE;
+	else if (p->spent || at->spent)
+		x.state = p->run->sent ? GW_IRREVOCABLE : GW_SPENT;
+	else if (p->run->sent)
+		x.state = GW_RETRACTABLE;
+	return gw_restart_allowed(cause, x);
+}
+
 static void
 retract_output(struct gw_portal *p, const struct restart *r)
 {
@@ -63,8 +89,6 @@ await_blocker(struct gw_portal *p, struct restart *r, uint32_t blocker)
 		    cl_catalog_ref(gw_txn_catalog(p->session));
 		cl_catalog_keep(p->run->before_wait, p->arena);
 	}
-	if (p->run->sent)
-		retract_output(p, r);
 	stmt->stale = false;
 	/* BEGIN ATOMIC waits as its session, which may have advisory locks. */
 	if (p->session->atomic)
@@ -76,6 +100,19 @@ await_blocker(struct gw_portal *p, struct restart *r, uint32_t blocker)
 	return gw_pending_await(stmt, p->arena, blocker);
 }
 
+static struct err *
+await_partition(struct gw_portal *p, const struct restart *r, uint32_t oid)
+{
+	struct gw_uses *uses = p->session->relations;
+
+	release_rows(&r->doer->stmt, r->locks);
+	gw_uses_withdraw(uses);
+	return gw_gates_await(
+	    uses, &r->doer->stmt, p->arena, oid, GW_TO_READ_THEN_WRITE);
+}
+
+/* ---- limits: each of these may pause, and returns whether to restart ---- */
+
 /* If the snapshot is shared, the calling statement restarts instead. */
 static bool
 for_snapshot(struct gw_portal *p, const struct restart *r)
@@ -84,69 +121,23 @@ for_snapshot(struct gw_portal *p, const struct restart *r)
 	const struct gw_snapshot *snap = at->run->snapshot;
 
 	if (!snap || !snap->outdated || snap->past || snap->lasting ||
-	    snap->refs > 1 || at->spent || at->run->restarts == RESTARTS_MAX)
-		return false;
-	/* The rows of an open snapshot are still in the session's buffer. */
-	if ((p->run->owns_inner && p->run->sent) ||
-	    (at->run->sent && !snap->open))
+	    snap->refs > 1 || at->run->restarts == RESTARTS_MAX ||
+	    !gw_restart_possible(p, snap->open && at == p
+					? GW_CAUSE_OPEN_SNAPSHOT
+					: GW_CAUSE_SNAPSHOT))
 		return false;
 	if (at->run->restarts++ && !snap->open &&
 	    !gw_stmt_backoff(&at->stmt, at->run->restarts))
 		return false;
-	if (p->run->owns_inner)
-		return p->run->restarts++ < RESTARTS_MAX;
-	ASSERT(!p->run->sent || p->run->restartable || !p->run->sink);
-	if (p->run->sent)
-		retract_output(p, r);
-	return true;
-}
-
-static bool
-can_retract(const struct gw_portal *p)
-{
-	const struct gw_portal *at = p->run->owns_inner ? p->inner : p;
-
-	if (!p->run->fresh || p->spent || at->spent || !at->plan ||
-	    at->plan->prepared->utility || at->stmt.applied)
-		return false;
-	return !p->run->sent ||
-	       (p->session->flushes == p->run->flushes &&
-		   (p->run->sink ? p->run->sink->retract != NULL
-				 : p->run->restartable));
-}
-
-bool
-gw_restart_is_free(const struct gw_portal *p)
-{
-	const struct gw_portal *at = p->run->owns_inner ? p->inner : p;
-
-	return can_retract(p) && !at->plan->prepared->calls_volatile;
-}
-
-bool
-gw_restart_has_nothing_to_retract(const struct gw_portal *p)
-{
-	return !p->run->sent && can_retract(p);
+	return at == p || p->run->restarts++ < RESTARTS_MAX;
 }
 
 /* A statement restarts at most once for this reason. */
 bool
 gw_restart_can_drop_predictions(const struct gw_portal *p)
 {
-	return !p->run->no_predictions && can_retract(p);
-}
-
-static struct err *
-await_partition(struct gw_portal *p, const struct restart *r, uint32_t oid)
-{
-	struct gw_uses *uses = p->session->relations;
-
-	if (p->run->sent)
-		retract_output(p, r);
-	release_rows(&r->doer->stmt, r->locks);
-	gw_uses_withdraw(uses);
-	return gw_gates_await(
-	    uses, &r->doer->stmt, p->arena, oid, GW_TO_READ_THEN_WRITE);
+	return !p->run->no_predictions &&
+	       gw_restart_possible(p, GW_CAUSE_MISPREDICTION);
 }
 
 static bool
@@ -159,34 +150,52 @@ for_misprediction(struct gw_session *s, struct gw_portal *p)
 	return true;
 }
 
-/* A write conflict is limited by time, and a stale plan by count. */
 static bool
-may_restart(struct gw_session *s, struct gw_portal *p, const struct restart *r)
+for_conflict(struct gw_portal *p, const struct restart *r)
 {
-	struct gw_portal *at = r->doer;
-	uint64_t now;
+	struct gw_session *s = p->session;
+	uint64_t now = world_mono_us(s->world);
 
-	if (!at->plan || at->plan->prepared->utility || at->stmt.applied)
+	if (!gw_restart_possible(p, GW_CAUSE_CONFLICT))
 		return false;
-	if (gw_is_mispredicted(s))
-		return for_misprediction(s, p);
-	if (for_snapshot(p, r))
-		return true;
-	if (p->run->sent)
-		return false;
-	if (!at->stmt.again)
-		return at->stmt.stale &&
-		       r->tries <
-			   (gw_catalog_version(s->w->catalog) >
-				       cl_catalog_version(at->plan->catalog)
-				   ? REPLANS_MAX
-				   : RESTARTS_MAX);
-	now = world_mono_us(s->world);
 	if (!p->run->contended_us)
 		p->run->contended_us = now;
 	return now - p->run->contended_us < s->w->conf->statement_timeout_us &&
-	       gw_stmt_backoff(&at->stmt, r->tries + 1);
+	       gw_stmt_backoff(&r->doer->stmt, r->tries + 1);
 }
+
+static bool
+for_stale_plan(const struct gw_portal *p, const struct restart *r)
+{
+	return gw_restart_possible(p, GW_CAUSE_STALE_PLAN) &&
+	       r->tries < (gw_catalog_version(p->session->w->catalog) >
+				      cl_catalog_version(r->doer->plan->catalog)
+				  ? REPLANS_MAX
+				  : RESTARTS_MAX);
+}
+
+/* Returns the first cause that allows a restart. */
+static enum gw_restart_cause
+find_cause(struct gw_portal *p, const struct restart *r, bool gated, bool held)
+{
+	const struct gw_stmt *stmt = &r->doer->stmt;
+
+	if (gated && gw_restart_possible(p, GW_CAUSE_GATE))
+		return GW_CAUSE_GATE;
+	if (held && gw_restart_possible(p, GW_CAUSE_HOLD))
+		return GW_CAUSE_HOLD;
+	if (gw_is_mispredicted(p->session))
+		return for_misprediction(p->session, p) ? GW_CAUSE_MISPREDICTION
+							: GW_CAUSE_NONE;
+	if (for_snapshot(p, r))
+		return GW_CAUSE_SNAPSHOT;
+	if (stmt->again)
+		return for_conflict(p, r) ? GW_CAUSE_CONFLICT : GW_CAUSE_NONE;
+	return stmt->stale && for_stale_plan(p, r) ? GW_CAUSE_STALE_PLAN
+						   : GW_CAUSE_NONE;
+}
+
+/* ---- attempts ---- */
 
 static struct err *
 give_up(struct gw_portal *p, struct gw_stmt *stmt, struct err *e)
@@ -205,17 +214,10 @@ recheck_error(struct gw_portal *p, const struct restart *r, const struct err *e)
 	struct gw_session *s = p->session;
 	struct gw_portal *at = r->doer;
 
-	if (!s->nesting.own_source || !sql_is_about_row(e) || !at->stmt.alone ||
-	    at->stmt.applied || p->spent || at->spent || !at->plan ||
-	    at->plan->prepared->utility)
-		return;
-	if (!gw_conflict_unlocked(s->nesting.own_source) ||
-	    (p->run->sent &&
-		(!p->run->restartable || s->flushes != p->run->flushes)))
-		return;
-	if (p->run->sent)
-		retract_output(p, r);
-	at->stmt.again = true;
+	if (s->nesting.own_source && sql_is_about_row(e) && at->stmt.alone &&
+	    gw_restart_possible(p, GW_CAUSE_LATE_CONFLICT) &&
+	    gw_conflict_unlocked(s->nesting.own_source))
+		at->stmt.again = true;
 }
 
 /* Returns NULL, after any wait, if the statement is to restart. */
@@ -226,6 +228,7 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 	struct gw_stmt *stmt = &r->doer->stmt;
 	uint32_t blocker = gw_pending_view(s->pending)->blocker;
 	uint32_t gated = gw_uses_take_gated(s->relations);
+	enum gw_restart_cause cause;
 
 	gw_pending_view(s->pending)->blocker = 0;
 	if (r->assumed_wrongly)
@@ -233,9 +236,7 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 	/* Another attempt would get the same answers. */
 	if (s->ops.guesses)
 		return e;
-	/* FETCH or a routine's notices may have taken rows to the client. */
-	if (r->resumed || (s->nesting.calls != r->calls && p->run->sent &&
-			      s->flushes != p->run->flushes))
+	if (r->resumed)
 		return give_up(p, stmt, e);
 	recheck_error(p, r, e);
 	/* Other sessions may move rows back to the locked keys. The statement
@@ -244,13 +245,15 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 		release_rows(stmt, r->locks);
 		r->tries = 0;
 	}
-	if (gated && can_retract(p))
-		TRY(await_partition(p, r, gated));
-	else if (blocker && !stmt->applied && !p->spent && !r->doer->spent &&
-		 (!p->run->sent || gw_restart_is_free(p)))
-		TRY(await_blocker(p, r, blocker));
-	else if (!may_restart(s, p, r))
+	cause = find_cause(p, r, gated != 0, blocker != 0);
+	if (!cause)
 		return give_up(p, stmt, e);
+	if (p->run->sent)
+		retract_output(p, r);
+	if (cause == GW_CAUSE_GATE)
+		TRY(await_partition(p, r, gated));
+	else if (cause == GW_CAUSE_HOLD)
+		TRY(await_blocker(p, r, blocker));
 	return gw_objects_rewind(s->ops.objects, p->run->depth)
 		   ? NULL
 		   : give_up(p, stmt, e);
@@ -303,8 +306,8 @@ commit_promoted(struct gw_portal *p, const struct restart *r)
 		    sizeof e->sqlstate);
 	/* An error with a context is that of a deferred trigger. */
 	if (!e || !err_is(e, ERRCODE_SERIALIZATION_FAILURE) || e->context ||
-	    p->spent || r->doer->plan->prepared->utility ||
-	    !p->run->restartable)
+	    !p->run->restartable ||
+	    !gw_restart_possible(p, GW_CAUSE_LATE_CONFLICT))
 		return e;
 	if (p->session->flushes == p->run->flushes)
 		retract_output(p, r);

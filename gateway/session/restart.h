@@ -4,6 +4,7 @@
 #ifndef GATEWAY_SESSION_RESTART_H
 #define GATEWAY_SESSION_RESTART_H
 
+#include "gateway/session/restart_rule.h"
 #include "gateway/session/session_int.h"
 
 typedef struct err *gw_run_fn(struct gw_portal *p, const void *arg, bool *more);
@@ -11,10 +12,9 @@ typedef struct err *gw_run_fn(struct gw_portal *p, const void *arg, bool *more);
 /* Calls `attempt` until it succeeds or its error allows no restart. */
 struct err *gw_restart_run(
     struct gw_portal *p, gw_run_fn *attempt, const void *arg, bool *more);
-/* Whether the running portal can restart now without any trace. */
-bool gw_restart_is_free(const struct gw_portal *p);
-/* Whether the running portal can restart, and has produced no row. */
-bool gw_restart_has_nothing_to_retract(const struct gw_portal *p);
+/* Whether the running portal could restart for that cause now. */
+bool gw_restart_possible(
+    const struct gw_portal *p, enum gw_restart_cause cause);
 /* Whether the running portal would restart after a misprediction now. */
 bool gw_restart_can_drop_predictions(const struct gw_portal *p);
 /* Returns NULL if a utility that failed with `e` is to resolve its names again,

@@ -136,7 +136,8 @@ can_restart(void *arg)
 	const struct gw_session *s = gw_session_of(arg);
 	const struct gw_portal *p = s->nesting.portal;
 
-	return p && !p->run->outer && !s->ops.guesses && gw_restart_is_free(p);
+	return p && !p->run->outer && !s->ops.guesses &&
+	       gw_restart_possible(p, GW_CAUSE_CHOICE);
 }
 
 /* A transaction with a snapshot could lose the table by waiting. */

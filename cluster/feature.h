@@ -330,5 +330,10 @@
 /* Gateways report which locked rows are written, and nodes serve CL_LOCK_AWAIT.
  */
 #define CL_FEATURE_ROW_HOLDERS 12u
+/* Workers know GW_MAY_REACH and users_get.since, and every rewrite sets its
+ * generation. Nodes know lock.if_alone and lock.snapshot, and load the entries
+ * of locked rows. A commit leaves the version of a row that it has only locked.
+ */
+#define CL_FEATURE_LOCK_RULES 12u
 
 #endif

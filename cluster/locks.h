@@ -3,6 +3,7 @@
 #ifndef CLUSTER_LOCKS_H
 #define CLUSTER_LOCKS_H
 
+#include "cluster/catalog.h"
 #include "cluster/marks.h"
 #include "cluster/msg.h"
 
@@ -67,6 +68,13 @@ static inline bool
 cl_mode_is_leased(enum cl_table_mode mode)
 {
 	return mode < CL_SCHEMA_CHANGE;
+}
+
+/* Whether a change of the index's columns conflicts with FOR KEY SHARE. */
+static inline bool
+cl_index_is_key(const struct cl_index *x)
+{
+	return x->unique && !x->exclusion && !x->n_inputs && !x->where.len;
 }
 
 /* The table lock that a row lock implies.  A node cannot tell FOR UPDATE from

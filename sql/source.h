@@ -105,6 +105,12 @@ struct sql_lock_req {
 	/* The snapshot should precede a wait for one of several keys. */
 	bool early_snapshot;
 	bool unrecorded; /* the rows do not enter the transaction's read set */
+	/* With `busy`: any other transaction's lock counts, because the caller
+	 * may need a stronger one, and must not hold this one while it waits.
+	 */
+	bool if_alone;
+	/* The transaction fails if a row is newer than its snapshot. */
+	bool unchanged;
 	/* If not NULL, the get sets *busy and fails where it would wait for a
 	 * lock, or reject a row that is newer than the snapshot. The caller
 	 * then releases the locks that it has taken. */

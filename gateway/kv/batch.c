@@ -4,6 +4,7 @@
 #include "expr/table.h"
 #include "gateway/kv/parts.h"
 #include "gateway/kv/propose.h"
+#include "gateway/kv/transact.h"
 #include "gateway/lock/awaited.h"
 #include "gateway/worker/worker.h"
 
@@ -190,13 +191,34 @@ has_moved(const struct round *r, const struct gw_proposal *p,
 }
 
 static struct err *
+await_row(const struct round *r, const struct gw_proposal *p,
+    const struct gw_routed *rows)
+{
+	for (uint32_t i = 0; i < p->msg.n_writes; i++) {
+		struct gw_batch_row *row = row_of(r, &rows[i]);
+		struct cl_cond cond = {row->cond, p->msg.writes[i].key, 0};
+
+		if (!str_eq(cond.key, p->answer->rows->key))
+			continue;
+		TRY(gw_awaited_find_duplicate(r->awaited, p->answer,
+		    &(struct gw_part){.conds = &cond, .n_conds = 1}, 1,
+		    &row->differs));
+		if (!row->differs)
+			break;
+		row->state = GW_ROW_FALSE;
+		return NULL;
+	}
+	return gw_awaited_add(r->awaited, p->answer);
+}
+
+static struct err *
 take_outcome(const struct round *r, const struct gw_proposal *p,
     const struct gw_routed *rows)
 {
 	if (p->outcome == GW_END_FALSE)
 		return mark_false(r, p, rows);
 	if (gw_proposal_held(p))
-		return gw_awaited_add(r->awaited, p->answer);
+		return await_row(r, p, rows);
 	if (p->outcome != GW_END_APPLIED)
 		return has_moved(r, p, rows) ? NULL : p->err;
 	for (uint32_t i = 0; i < p->msg.n_writes; i++)

@@ -1,5 +1,6 @@
 #include "gateway/kv/key_share.h"
 
+#include "cluster/locks.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
@@ -43,8 +44,8 @@ key_columns(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 		return what;
 	}
 	for (size_t at = 0; (x = cl_index_each(s->catalog, t->id, &at));) {
-		if (!x->unique || x->n_inputs || x->where.len ||
-		    x->state != CL_INDEX_PUBLIC || !gw_snapshot_has_index(s, x))
+		if (!cl_index_is_key(x) || x->state != CL_INDEX_PUBLIC ||
+		    !gw_snapshot_has_index(s, x))
 			continue;
 		for (uint32_t i = 0; i < x->n_columns; i++) {
 			const struct cl_column *c =

@@ -473,6 +473,23 @@ get_answer(struct get *g, struct batch *b)
 	return NULL;
 }
 
+/* Whether the transaction would gain nothing by waiting for a row that has
+ * changed since its snapshot. */
+static bool
+needs_same_row(const struct get *g)
+{
+	const struct gw_stmt *s = g->src->stmt;
+	const struct sql_get_req *what = g->what;
+
+	return g->locks && g->n == 1 && !g->busy && s->snapshot &&
+	       s->snapshot->lasting && !what->table->index &&
+	       what->lock.strength > SQL_ROW_KEY_SHARE &&
+	       (what->in_snapshot || what->lock.unchanged) &&
+	       (what->lock.wait == SQL_ROW_WAIT ||
+		   what->lock.wait == SQL_ROW_THERE) &&
+	       gw_has_level(s, CL_FEATURE_LOCK_RULES);
+}
+
 /* Who has the row may be idle for long. That somebody waits is no failure of
  * the cluster: the node says so before the gateway would take it for one. */
 static uint64_t
@@ -487,6 +504,8 @@ lock_wait_us(const struct get *g, uint64_t now)
 	if (g->what->lock.busy && g->what->lock.wait == SQL_ROW_THERE)
 		return 0;
 	if (g->busy)
+		return TRY_US;
+	if (!g->blocked_us && needs_same_row(g) && until > now + TRY_US)
 		return TRY_US;
 	if (s->deadline_us < s->end_us && s->deadline_us > now) {
 		uint64_t soon = now + (s->deadline_us - now) / 2;
@@ -599,6 +618,10 @@ batch_send(struct get *g, struct batch *b)
 	    .holder = g->what->lock.holder};
 	if (g->blocked_us && gw_has_level(g->src->stmt, CL_FEATURE_MONITORING))
 		b->lock.waited_us = b->sent_us - g->blocked_us;
+	b->lock.if_alone = g->busy && g->what->lock.if_alone &&
+			   gw_has_level(g->src->stmt, CL_FEATURE_LOCK_RULES);
+	if (needs_same_row(g))
+		b->lock.snapshot = g->src->stmt->snapshot->kept.stamp;
 	if (wants_occupants(g))
 		b->lock.since = g->src->stmt->snapshot->kept.stamp;
 	if (g->what->lock.wait != SQL_ROW_PEEK)
@@ -761,6 +784,41 @@ take_early(struct get *g)
 }
 
 static struct err *
+concurrent_update(const struct get *g)
+{
+	if (g->busy && keeps_locks(g))
+		*g->busy = true;
+	return err_hint(
+	    ERR(g->arena, ERRCODE_SERIALIZATION_FAILURE,
+		"could not serialize access due to concurrent update"),
+	    "Nothing was applied. Retry the transaction.");
+}
+
+/* Follows a refusal. Ends the get if its row is no longer the snapshot's. */
+static struct err *
+give_up_if_changed(struct get *g)
+{
+	struct sql_get_req plain = {.table = g->what->table};
+	struct sql_row row = {0};
+	bool found;
+
+	TRY(gw_source_get(
+	    &g->src->base, g->arena, &plain, g->keys, 1, &row, &found));
+	if (found && row.stamp <= g->src->stmt->snapshot->kept.stamp)
+		return NULL;
+	plain.in_snapshot = true;
+	TRY(gw_source_get(
+	    &g->src->base, g->arena, &plain, g->keys, 1, &row, &found));
+	if (found)
+		return concurrent_update(g);
+	if (g->what->in_snapshot) {
+		g->found[0] = false;
+		g->left = 0;
+	}
+	return NULL;
+}
+
+static struct err *
 get_all(struct get *g)
 {
 	struct gw_lock_wait wait = {.kind = "row", .table = g->what->table->id};
@@ -777,6 +835,8 @@ get_all(struct get *g)
 
 		e = get_round(g, round);
 		arena_free(round);
+		if (!e && g->left && g->blocked_us && needs_same_row(g))
+			e = give_up_if_changed(g);
 		if (!e && g->left)
 			e = get_pause(g);
 	}
@@ -916,17 +976,6 @@ choose_snapshot(struct get *g)
 		      (!i || to.slot == first.slot);
 	return gw_snapshot_read(
 	    s, g->arena, &g->what->read, one ? &first : NULL, &g->as_of);
-}
-
-static struct err *
-concurrent_update(const struct get *g)
-{
-	if (g->busy && keeps_locks(g))
-		*g->busy = true;
-	return err_hint(
-	    ERR(g->arena, ERRCODE_SERIALIZATION_FAILURE,
-		"could not serialize access due to concurrent update"),
-	    "Nothing was applied. Retry the transaction.");
 }
 
 /* In a block with one snapshot, the first writer of a row wins. The newest rows

@@ -314,13 +314,19 @@ static bool
 await_row(struct gw_awaited *w, struct gw_transact *c)
 {
 	struct gw_stmt *s = w->stmt;
+	bool violates =
+	    (c->waits_once && ++c->waits > 1) ||
+	    (!c->slice && gw_rowlocks_parent_missing(s, w->arena, c->held));
 
-	if ((c->waits_once && ++c->waits > 1) ||
-	    (!c->slice && gw_rowlocks_parent_missing(s, w->arena, c->held))) {
+	c->err = violates || c->slice ? NULL
+				      : gw_awaited_find_duplicate(w, c->held,
+					    c->parts, c->n_parts, &violates);
+	if (violates && !c->err) {
 		end_violated(c);
 		return false;
 	}
-	c->err = gw_awaited_add(w, c->held);
+	if (!c->err)
+		c->err = gw_awaited_add(w, c->held);
 	if (s->locks)
 		c->age = gw_rowlocks_age(s->locks);
 	return !c->err;

@@ -17,6 +17,13 @@ struct gw_awaited {
 	uint32_t n, cap;
 };
 
+struct gw_part;
+/* Call it before gw_awaited_add. If the held row is one that the parts insert,
+ * it sets *taken if that key or another new one of its table has a row. It
+ * waits for the held row's writer, but not for a mere lock. */
+struct err *gw_awaited_find_duplicate(struct gw_awaited *w,
+    const struct cl_proposed *held, const struct gw_part *parts, uint32_t n,
+    bool *taken);
 /* As gw_rowlocks_await. The higher rows are unlocked during the wait. */
 struct err *gw_awaited_add(
     struct gw_awaited *w, const struct cl_proposed *held);

@@ -130,16 +130,6 @@ blocks_backfill(const struct gw_row_change *c)
 	       !mutate("guard_without_tombstone");
 }
 
-/* A row that was only locked gets a new timestamp, but keeps its xmin. */
-static uint8_t
-touch_kind(const struct gw_stmt *s, const struct cl_table *t)
-{
-	return gw_has_level(s, CL_FEATURE_SYSTEM_COLUMNS) &&
-		       gw_table_has_xmin(t) && !mutate("lock_changes_xmin")
-		   ? CL_WRITE_RESTAMP
-		   : CL_WRITE_TOUCH;
-}
-
 /* A lock on an absent row needs no check: only an insert can conflict with it.
  */
 static uint32_t
@@ -150,6 +140,24 @@ lock_tokens(const struct gw_stmt *s, const struct gw_row_change *c,
 	    ex_is_exclusion(c->table->t) || mutate("locks_unverified"))
 		return 0;
 	return gw_rowlocks_tokens(s->locks, c->table->t->id, c->key, tokens);
+}
+
+/* The commit locks the key of a row that was only locked for update, so that
+ * the next holder waits for it even after a failover. Without a token, the row
+ * also gets a new timestamp, by which a second holder fails. It keeps its xmin.
+ */
+static uint8_t
+touch_kind(const struct gw_stmt *s, const struct gw_row_change *c)
+{
+	uint64_t tokens[GW_ROW_TOKENS];
+
+	if (gw_has_level(s, CL_FEATURE_LOCK_RULES) && c->cond == GW_IF_STAMP &&
+	    lock_tokens(s, c, tokens) && !mutate("lock_changes_version"))
+		return CL_WRITE_LOCK;
+	return gw_has_level(s, CL_FEATURE_SYSTEM_COLUMNS) &&
+		       gw_table_has_xmin(c->table->t)
+		   ? CL_WRITE_RESTAMP
+		   : CL_WRITE_TOUCH;
 }
 
 static void
@@ -207,8 +215,8 @@ part_change(const struct gw_stmt *s, struct arena *a, struct gw_commit_part *p,
 	}
 	if (c->idle && !blocks_backfill(c)) {
 		if (c->locked)
-			m->writes[m->n_writes++] = (struct cl_write){
-			    touch_kind(s, c->table->t), key, STR_NONE};
+			m->writes[m->n_writes++] =
+			    (struct cl_write){touch_kind(s, c), key, STR_NONE};
 		return;
 	}
 	m->writes[m->n_writes++] =

@@ -46,10 +46,7 @@ struct gw_row_change {
 	 */
 	bool idle;
 	bool guarded; /* idle, and no later stamp will do instead */
-	/* Idle, and locked against all others who lock it so: it gets a new
-	 * stamp, by which one of them who was let in by mistake is found out.
-	 */
-	bool locked;
+	bool locked;  /* idle, and locked for update (touch_kind in commit.c) */
 	bool unfenced;  /* it was written with foreign keys ignored */
 	bool large;     /* its row, or the one it replaces, may need chunks */
 	bool inserted;  /* the transaction's first change of it was an insert */

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/pending.h"
 #include "cluster/row.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
@@ -24,6 +25,7 @@ struct lookup {
 	struct str *keys; /* room for those of one get, ... */
 	size_t *at;       /* ... and for the positions of their writes */
 	bool may_yield;
+	bool fails; /* a key is taken, so the statement needs no further lock */
 	/* Of the present step: its edits, and its sql_lock_req.busy. */
 	size_t first_edit, end_edit;
 	bool *busy;
@@ -153,6 +155,58 @@ was_taken(const struct writing *wr, const struct sql_write *w)
 	       gw_rowlocks_value(locks, w->table, w->key, &row) && row.len;
 }
 
+/* Whether the statement fails if w's key is taken. Changes precede inserts, so
+ * no other write of the call frees that key. */
+static bool
+fails_if_taken(const struct writing *wr, const struct sql_write *w)
+{
+	return wr->w->kind == SQL_INSERT && !w->looked && !w->upsert &&
+	       !w->yields;
+}
+
+/* Locks the keys of new rows. A taken key is a duplicate unless another
+ * transaction has written its row, so a mere lock on it is not awaited. */
+static struct err *
+lock_new_keys(struct lookup *l, const struct sql_get_req *what, size_t n,
+    struct sql_row *rows, bool *found)
+{
+	struct sql_source *cluster = l->wr->os->cluster;
+	struct arena *a = l->wr->arena;
+	struct sql_lock_mark mark = sql_lock_mark(cluster, a, &what->lock);
+	struct sql_get_req other = *what;
+	bool busy = false;
+	struct err *e;
+
+	other.lock.busy = &busy;
+	e = cluster->ops->get(cluster, a, &other, l->keys, n, rows, found);
+	if (!busy)
+		return e;
+	sql_unlock_since(cluster, mark);
+	other.lock = (struct sql_lock_req){
+	    .strength = SQL_ROW_SHARE, .wait = SQL_ROW_WRITERS};
+	TRY(cluster->ops->get(cluster, a, &other, l->keys, n, rows, found));
+	if (any(found, n))
+		return NULL;
+	return cluster->ops->get(cluster, a, what, l->keys, n, rows, found);
+}
+
+static struct err *
+get_keys(struct lookup *l, const struct sql_get_req *what, size_t n,
+    struct sql_row *rows, bool *found)
+{
+	struct writing *wr = l->wr;
+	struct sql_source *cluster = wr->os->cluster;
+	const struct gw_stmt *s = wr->os->src.stmt;
+	bool only_new = s->locks && !l->busy && !s->ops->guesses &&
+			gw_has_level(s, CL_FEATURE_ROW_HOLDERS);
+
+	for (size_t i = 0; only_new && i < n; i++)
+		only_new = fails_if_taken(wr, &wr->w[l->at[i]]);
+	return only_new ? lock_new_keys(l, what, n, rows, found)
+			: cluster->ops->get(cluster, wr->arena, what, l->keys,
+			      n, rows, found);
+}
+
 /* Those from w[from] on that are of its table and want its lock, as the cluster
  * has them, locked in a block. What is written is not remembered as read: it
  * has conditions of its own. A key that is taken stays as it is, so that this
@@ -161,11 +215,12 @@ static struct err *
 look_below(struct lookup *l, size_t from)
 {
 	struct writing *wr = l->wr;
-	struct sql_source *cluster = wr->os->cluster;
+	const struct gw_snapshot *snap = wr->os->src.stmt->snapshot;
 	struct gw_reads *reads = wr->os->rules.reads;
 	struct sql_get_req what = {.table = wr->w[from].table,
 	    .lock.strength = lock_for(&wr->w[from]),
 	    .lock.busy = l->busy,
+	    .lock.unchanged = wr->os->rules.repeatable && snap,
 	    .untouched = !wr->rereads && !wr->w[from].table->index};
 	struct str *keys = l->keys;
 	size_t *at = l->at;
@@ -183,6 +238,8 @@ look_below(struct lookup *l, size_t from)
 		what.lock.relies |= wr->rereads || was_taken(wr, &wr->w[i]) ||
 				    sql_unique_is_guard(&wr->w[i]);
 		what.untouched &= wr->w[i].stamp != 0;
+		what.lock.unchanged = what.lock.unchanged && wr->w[i].stamp &&
+				      wr->w[i].stamp <= snap->kept.stamp;
 		keys[n] = wr->w[i].key;
 		at[n++] = i;
 	}
@@ -190,12 +247,11 @@ look_below(struct lookup *l, size_t from)
 		return NULL;
 	rows = NEW_N(wr->arena, struct sql_row, n);
 	found = NEW_N(wr->arena, bool, n);
-	TRY(cluster->ops->get(cluster, wr->arena, &what, keys, n, rows, found));
+	TRY(get_keys(l, &what, n, rows, found));
 	/* The holder of a row's lock may be about to free its key. */
 	if (what.lock.strength == SQL_ROW_UPDATE && any(found, n) &&
 	    !wr->os->src.stmt->locks && gw_rowlocks_of(wr->os->src.stmt))
-		TRY(cluster->ops->get(
-		    cluster, wr->arena, &what, keys, n, rows, found));
+		TRY(get_keys(l, &what, n, rows, found));
 	for (size_t i = 0; i < n; i++) {
 		const struct sql_write *w = &wr->w[at[i]];
 
@@ -210,6 +266,8 @@ look_below(struct lookup *l, size_t from)
 			wr->changed[at[i]] = found[i];
 		wr->yielded |=
 		    l->may_yield && wr->taken[at[i]] && w->yields && w->looked;
+		l->fails |= wr->taken[at[i]] && fails_if_taken(wr, w) &&
+			    wr->os->src.stmt->locks;
 		if (wr->taken[at[i]])
 			TRY(gw_conflict_unseen(
 			    wr->os, wr->arena, w->table, rows[i].stamp));
@@ -245,12 +303,17 @@ look_at_edits(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
 	l->first_edit = from;
 	l->end_edit = from + n;
 	l->busy = busy;
+	l->fails = false;
 	if (l->may_yield)
 		mark = sql_lock_mark(b->src, b->arena, &b->how);
-	for (size_t k = 0; k < l->n_kinds && !l->wr->yielded; k++)
+	for (size_t k = 0; k < l->n_kinds && !l->wr->yielded; k++) {
+		/* An earlier row may be a duplicate by a later index. */
+		if (l->fails && n == 1)
+			break;
 		TRY(look_unless_abandoned(l, l->kinds[k]));
-	b->stop = l->wr->yielded;
-	if (b->stop)
+	}
+	b->stop = l->wr->yielded || l->fails;
+	if (l->wr->yielded)
 		sql_unlock_since(b->src, mark);
 	return NULL;
 }

@@ -139,7 +139,8 @@ all_match(struct scan *s)
 /* Locking rows as they are read saves a round trip. But a row that fails the
  * condition must be neither awaited nor left locked. So with a condition the
  * locks are only tried, and kept if all rows match. Otherwise the write locks
- * the rows that do. */
+ * the rows that do. The same goes for a lock that the write may have to raise.
+ */
 static struct err *
 get_points(struct scan *s, struct sql_get_req *get, const struct str *keys)
 {
@@ -149,15 +150,15 @@ get_points(struct scan *s, struct sql_get_req *get, const struct str *keys)
 	struct sql_get_req at_once = *get;
 	bool busy = false;
 
-	if (get->lock.strength && s->residual)
+	if (get->lock.strength && (s->residual || get->lock.if_alone))
 		mark = sql_lock_mark(x->src, a, &get->lock);
-	if (mark.savepoint && may_test_twice(s)) {
+	if (mark.savepoint && (!s->residual || may_test_twice(s))) {
 		struct err *e;
 
 		at_once.lock.busy = &busy;
 		e = x->src->ops->get(
 		    x->src, a, &at_once, keys, s->n_rows, s->rows, s->found);
-		if (!busy && (e || all_match(s)))
+		if (!busy && (e || !s->residual || all_match(s)))
 			return e;
 		/* A single row that is busy has not been locked. */
 		if (!busy || s->n_rows > 1 || x->src->repeatable)

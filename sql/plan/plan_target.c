@@ -1,4 +1,5 @@
 /* Plans the scan of an UPDATE or DELETE that has no joins. */
+#include "cluster/locks.h"
 #include "cluster/system_column.h"
 #include "sql/access/need.h"
 #include "sql/plan/point.h"
@@ -14,6 +15,32 @@ null_row(struct sql_exec *x, const struct cl_table *t)
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		row[i] = val_null(t->columns[i].type);
 	return row;
+}
+
+static bool
+sets_column(const struct sql_change *ch, uint32_t id)
+{
+	const struct cl_column *c = cl_table_column_id(ch->table, id);
+
+	return c && ch->assigned && ch->assigned[c - ch->table->columns];
+}
+
+/* Only the new values tell whether such an UPDATE changes a key. */
+static bool
+sets_key(const struct sql_exec *x, const struct sql_change *ch)
+{
+	const struct cl_index *key;
+
+	for (size_t at = 0;
+	     (key = cl_index_each(x->env->catalog, ch->table->id, &at));)
+		for (uint32_t i = 0; cl_index_is_key(key) && i < key->n_columns;
+		     i++)
+			if (sets_column(ch, key->columns[i].column))
+				return true;
+	for (uint32_t i = 0; i < ch->table->n_pkey; i++)
+		if (sets_column(ch, ch->table->pkey[i]))
+			return true;
+	return false;
 }
 
 struct err *
@@ -34,8 +61,9 @@ sql_plan_target(
 	if (!ch->need ||
 	    !sql_row_security_active(x->env->catalog,
 		ch->need->role ? ch->need->role : x->env->role, ch->table))
-		sql_scan_lock(
-		    *out, deletes ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE);
+		sql_scan_lock(*out,
+		    deletes ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE,
+		    !deletes && sets_key(x, ch));
 	if (!deletes)
 		sql_scan_rewrites(*out);
 	return NULL;

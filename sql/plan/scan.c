@@ -380,7 +380,7 @@ sql_scan_index(const struct sql_plan_node *n)
 }
 
 void
-sql_scan_lock(struct sql_plan_node *n, enum sql_row_lock lock)
+sql_scan_lock(struct sql_plan_node *n, enum sql_row_lock lock, bool may_rise)
 {
 	struct sql_scan_spec *s = scan_of(n);
 
@@ -392,6 +392,7 @@ sql_scan_lock(struct sql_plan_node *n, enum sql_row_lock lock)
 		return;
 	s->lock.strength = lock;
 	s->lock.wait = SQL_ROW_THERE;
+	s->lock.if_alone = may_rise;
 }
 
 bool
@@ -419,7 +420,7 @@ sql_scan_lock_key(struct sql_plan_node *n)
 	if (!s->rel->lock || s->rel->lock_wait != SQL_ROW_WAIT ||
 	    !sql_scan_one_key(n, &key, &rest) || rest)
 		return;
-	sql_scan_lock(n, s->rel->lock);
+	sql_scan_lock(n, s->rel->lock, false);
 	if (s->lock.strength)
 		s->req.fresh = s->lock.relies = true;
 }

@@ -58,8 +58,10 @@ void sql_scan_expect_few(struct sql_plan_node *n);
 void sql_scan_expect_more(struct sql_plan_node *scan, uint16_t kib);
 /* Nobody wants more than `limit` rows. */
 void sql_scan_limit(struct sql_plan_node *n, uint64_t limit);
-/* The rows are going to be changed: those read by key are locked by it. */
-void sql_scan_lock(struct sql_plan_node *n, enum sql_row_lock lock);
+/* The rows are going to be changed: those read by key are locked by it.
+ * `may_rise`: the change may need a stronger lock. */
+void sql_scan_lock(
+    struct sql_plan_node *n, enum sql_row_lock lock, bool may_rise);
 /* And written back, so that nothing of them may be missed. */
 void sql_scan_rewrites(struct sql_plan_node *n);
 /* For FOR UPDATE and the like: if the scan's only condition is one primary key,

@@ -748,6 +748,25 @@ st_locks_next_own(struct st_locks *l, const struct st_lock_owner *by,
 	return NULL;
 }
 
+const struct st_lock_want *
+st_locks_next_waiter(
+    struct st_locks *l, struct str key, const struct st_lock_want *after)
+{
+	struct st_lock_want want = {.key = key,
+	    .hash = after ? after->hash : XXH3_64bits(key.p, key.len)};
+	struct list *bucket = bucket_of(l, want.hash);
+
+	for (struct list *at = after ? after->link.next : bucket->next;
+	     at != bucket; at = at->next) {
+		const struct st_lock_want *x =
+		    LIST_ENTRY(at, struct st_lock_want, link);
+
+		if (x->blocked && same_key(x, &want))
+			return x;
+	}
+	return NULL;
+}
+
 const struct st_lock_req *
 st_locks_ahead(const struct st_locks *l, const struct st_lock_req *req)
 {

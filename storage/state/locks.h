@@ -142,6 +142,9 @@ void st_locks_hand_over(
     struct st_locks *l, struct st_lock_req *from, struct st_lock_req *to);
 /* Whether a request that is not granted wants the key. */
 bool st_locks_awaited(struct st_locks *l, struct str key);
+/* Iterates over the wants that wait for the key; `after` is NULL at first. */
+const struct st_lock_want *st_locks_next_waiter(
+    struct st_locks *l, struct str key, const struct st_lock_want *after);
 /* Whose prepared write is on the key; NULL: none. */
 struct st_lock_req *st_locks_prepared(struct st_locks *l, struct str key);
 /* The same among the requests for which `matters` returns true. */

@@ -1,6 +1,5 @@
 #include "storage/txn/rowlocks.h"
 
-#include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
@@ -20,8 +19,6 @@
 #include "storage/txn/tenure.h"
 #include "storage/txn/watch.h"
 
-/* A waiter checks this often for silent holders. */
-#define SILENCE_LOOK_US 250000u
 /* A waiter has this long to follow its queue to another node. */
 #define RESERVED_US 500000u
 
@@ -86,23 +83,6 @@ st_holder_waits(const struct st_holder *h)
 			return &x->req;
 	}
 	return NULL;
-}
-
-static void
-add_blocker(void *arg, const struct st_lock_owner *by)
-{
-	st_blockers_add(arg, by);
-}
-
-void
-st_holder_blockers(
-    struct st_node *n, const struct st_holder *h, struct st_blockers *out)
-{
-	const struct st_lock_req *req = st_holder_waits(h);
-
-	if (req)
-		st_locks_blockers(&n->rowlocks->locks, req, add_blocker, out);
-	st_barriers_blockers(n, h, out);
 }
 
 /* Its request, if that still waits, learns of it. */
@@ -273,73 +253,6 @@ st_holders_evict(struct st_node *n, const struct st_blockers *blockers)
 		    now > h->heard_us + CL_ROWS_SILENT_US)
 			holder_revoke(n, h);
 	}
-}
-
-/* ---- waiting for locks ---- */
-
-static void
-evict_blockers(struct st_node *n, const struct st_lock_req *req)
-{
-	struct st_blockers blockers = {.n = 0};
-
-	st_locks_blockers(&n->rowlocks->locks, req, add_blocker, &blockers);
-	st_holders_evict(n, &blockers);
-}
-
-void
-st_held_granted_ev(struct st_lock_req *req)
-{
-	cond_signal(req->owner);
-}
-
-/* Until it is granted: CL_REFUSE_NONE, or why it is not. A session's (x) looks
- * for a circle now and then. */
-static enum cl_refusal
-look_and_wait(struct st_node *n, struct st_lock_req *req, struct cond *granted,
-    uint64_t until_us, const struct st_held *x)
-{
-	uint64_t check = world_mono_us(n->world) + ST_DEADLOCK_LOOK_US;
-
-	while (req->n_blocked && !(x && x->over)) {
-		uint64_t soon = world_mono_us(n->world) + SILENCE_LOOK_US;
-		uint64_t look = soon < check ? soon : check;
-		bool last = look >= until_us;
-		enum wake w = cond_wait(granted, last ? until_us : look);
-
-		if (w == WAKE_CANCEL)
-			return CL_REFUSE_LOCKED;
-		if (w != WAKE_DEADLINE)
-			continue;
-		/* Also who waits for a moment only, again and again. */
-		st_rowlocks_forget(n);
-		if (req->n_blocked && !(x && x->over))
-			evict_blockers(n, req);
-		if (last)
-			return req->n_blocked ? CL_REFUSE_LOCKED
-					      : CL_REFUSE_NONE;
-		if (look < check)
-			continue;
-		/* The lock may be granted during the search. */
-		if (x && req->n_blocked && st_deadlock(n, req->by) &&
-		    req->n_blocked)
-			return CL_REFUSE_DEADLOCK;
-		check = world_mono_us(n->world) + ST_DEADLOCK_LOOK_US;
-	}
-	return CL_REFUSE_NONE;
-}
-
-enum cl_refusal
-st_rowlocks_wait(struct st_node *n, struct st_lock_req *req,
-    struct cond *granted, uint64_t until_us, const struct st_held *x)
-{
-	uint64_t begun = world_mono_us(n->world);
-	enum cl_refusal why;
-
-	metric_inc(M_NODE_ROW_LOCK_WAITS);
-	st_count_lock_wait(n, req);
-	why = look_and_wait(n, req, granted, until_us, x);
-	metric_time(M_NODE_ROW_LOCK_WAIT_TIME, world_mono_us(n->world) - begun);
-	return why;
 }
 
 /* ---- LOCK ---- */
@@ -753,6 +666,9 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 	TRY(check_room(n, a, h, m));
 	x = held_new(n, escalates ? a : h->arena, h, m);
 	x->req.exact = m->mode & CL_LOCK_EVERY_ROW;
+	x->wanted_until = m->snapshot                   ? m->snapshot
+			  : mode_of(m) == CL_LOCK_THERE ? UINT64_MAX
+							: 0;
 	out->reason =
 	    (uint8_t)take(n, h, x, m->waited_us, wait_end(n, m, deadline_us));
 	if (out->reason)
@@ -763,6 +679,10 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 	if (!out->reason)
 		e = only_read(n, a, m, catalog, deadline_us, out);
 	if (!e && !out->reason) {
+		for (uint32_t i = 0;
+		     h->waits_since_us != earlier_wait && i < out->n_rows; i++)
+			st_rowlocks_dismiss(
+			    n, m->points[i].key, out->rows[i].value);
 		if (mode_of(m) == CL_LOCK_THERE && out->n_rows == 1 &&
 		    m->n_points == 1 && !out->rows[0].value.len)
 			let_go(n, h, x);
@@ -875,6 +795,11 @@ serve(struct st_node *n, struct arena *a, struct st_holder *h,
 	    (mode_of(m) == CL_LOCK_THERE && m->n_points == 1 &&
 		is_free(n, h, m->points[0].key, (enum cl_row_lock)m->strength));
 
+	for (uint32_t i = 0; h && m->if_alone && i < m->n_points; i++)
+		if (!is_free(n, h, m->points[i].key, CL_ROW_UPDATE)) {
+			out->reason = CL_REFUSE_LOCKED;
+			return NULL;
+		}
 	if (mode_of(m) == CL_LOCK_THERE && !at_once) {
 		/* The holder of a table lock may be inserting the row. */
 		out->reason = (uint8_t)pass_barriers(n, h, m, deadline_us);

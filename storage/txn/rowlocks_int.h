@@ -1,4 +1,5 @@
-/* Row locks from the inside: rowlocks.c, tablelocks.c, deadlock.c. */
+/* Row locks from the inside: rowlocks.c, row_wait.c, tablelocks.c, deadlock.c.
+ */
 #ifndef STORAGE_TXN_ROWLOCKS_INT_H
 #define STORAGE_TXN_ROWLOCKS_INT_H
 
@@ -40,6 +41,8 @@ struct st_held {
 	struct st_table_use *use;    /* NULL: it implies no table lock */
 	uint32_t rows;               /* its share of st_holder.n */
 	uint32_t savepoint;
+	/* It is refused once the row is gone, or newer than this; 0: never. */
+	cl_stamp wanted_until;
 	bool over; /* given up, maybe before it is granted */
 };
 
@@ -123,6 +126,9 @@ void st_holder_end(struct st_node *n, struct st_holder *h);
  */
 enum cl_refusal st_rowlocks_wait(struct st_node *n, struct st_lock_req *req,
     struct cond *granted, uint64_t until_us, const struct st_held *x);
+/* The new holder of a row has seen what the previous one left. It refuses the
+ * waiters that no longer want the row, and their gateways read it again. */
+void st_rowlocks_dismiss(struct st_node *n, struct str key, struct str value);
 /* Locks one key for update if that needs no wait. Otherwise returns NULL. */
 struct st_held *st_holder_try_lock(
     struct st_node *n, struct st_holder *h, struct str key, uint32_t savepoint);

@@ -320,13 +320,23 @@ is_stepwise(const struct modify *m)
 	return m->stepwise || m->node.x->src->stepwise;
 }
 
+/* A statement must not hold a weaker lock while it waits for this one. But a
+ * BEFORE trigger may keep the row, and only new values show a changed key. */
+static enum sql_row_lock
+strength_of(const struct modify *m)
+{
+	return m->ch->kind == SQL_STMT_DELETE && !m->locks_first
+		   ? SQL_ROW_UPDATE
+		   : SQL_ROW_NO_KEY_UPDATE;
+}
+
 /* Locks the target rows of the matched items, and reads them again. They are
  * locked outside transaction blocks too, because the changes that a leader
  * evaluates leave no pause for a compare-and-set. */
 static struct err *
 refresh(struct modify *m, const struct items *items)
 {
-	struct sql_get_req how = {.lock.strength = SQL_ROW_NO_KEY_UPDATE,
+	struct sql_get_req how = {.lock.strength = strength_of(m),
 	    .untouched = true,
 	    .lock.always = true};
 	cl_stamp *read = NEW_N(m->arena, cl_stamp, items->n + 1);
@@ -733,8 +743,8 @@ store_input(struct modify *m, struct sql_reader **out)
 static struct err *
 add_current(struct modify *m)
 {
-	static const struct sql_get_req how = {
-	    .lock.strength = SQL_ROW_NO_KEY_UPDATE, .untouched = true};
+	const struct sql_get_req how = {
+	    .lock.strength = strength_of(m), .untouched = true};
 	const struct sql_env *env = m->node.x->env;
 	const struct sql_change *ch = m->ch;
 	struct item *it = NEW(m->arena, struct item);

@@ -3,6 +3,7 @@
  * judges them again, and writes what is left. */
 #include "base/map.h"
 #include "base/ordered_map.h"
+#include "cluster/locks.h"
 #include "expr/exclusion/footprint.h"
 #include "expr/exclusion/search.h"
 #include "expr/scalar/tid.h"
@@ -224,12 +225,11 @@ goes_without(struct writing *wr, const struct sql_write *w)
 	return !claim(wr, w->table, w->key) && w->looked;
 }
 
-/* No foreign key references an exclusion constraint. */
 static bool
 keeps_keys(const struct sql_writes *ws)
 {
 	for (uint32_t i = 0; i < ws->n; i++)
-		if (!ex_is_exclusion(ws->items[i].table))
+		if (cl_index_is_key(ws->items[i].table->index))
 			return false;
 	return true;
 }
@@ -590,8 +590,9 @@ write_once(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
 	 * each round is a transaction. */
 	for (uint32_t i = 0; i < *n && !x->alone; i++)
 		last = last && es[i]->done;
-	/* What parents_first may have to forget must be about its own rows. */
-	early = wr->ties && last && !sql_ties_noted(x) &&
+	/* What parents_first may have to forget must be about its own rows. A
+	 * statement that takes locks waits for its own keys first. */
+	early = wr->ties && last && !x->src->locks_rows && !sql_ties_noted(x) &&
 		sql_ties_only_need(wr->ties, wr->arena, es, *n);
 	announce(wr, es, *n, last, early);
 	if (early)

@@ -53,6 +53,14 @@ cl_table_generation(const struct cl_table *t)
 	return t->generation ? t->generation : t->id;
 }
 
+/* Whether TRUNCATE has given the table its id, so that all its rows are newer.
+ * From CL_FEATURE_LOCK_RULES on, every rewrite sets `generation`. */
+static inline bool
+cl_table_was_truncated(const struct cl_table *t)
+{
+	return !t->generation && !t->query && t->oid && t->oid != t->id;
+}
+
 /* A cluster that was restored from a backup has another tag than its origin.
  * It lacks the history of the origin's slots, and must not compete with the
  * origin for a publisher's slot. */

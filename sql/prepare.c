@@ -1,4 +1,5 @@
 /* Statements from tree to cursor: binding, result columns, running. */
+#include "cluster/oid.h"
 #include "sql/access/need.h"
 #include "sql/bind/domain_input.h"
 #include "sql/bind/locale.h"
@@ -12,6 +13,7 @@
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/prediction.h"
 #include "sql/explain/explain.h"
+#include "sql/plan/leaves.h"
 #include "sql/plan/point.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/xmin_order.h"
@@ -699,6 +701,27 @@ bool
 sql_cursor_skipped(const struct sql_cursor *c)
 {
 	return c->exec && sql_triggers_skipped(c->exec);
+}
+
+/* A second mention of the table, a routine or a write may reach any partition.
+ */
+bool
+sql_cursor_prunes(const struct sql_cursor *c, uint32_t oid,
+    bool (*wanted)(const void *arg, const struct cl_table *t), const void *arg)
+{
+	const struct sql_leaves *all = c->exec->leaves;
+	const struct sql_prepared *p = c->prepared;
+	uint32_t mentions = 0;
+
+	if (!all || p->writes || p->calls_routines ||
+	    cl_table_oid(all->rel->table) != oid)
+		return false;
+	for (const struct sql_need *n = p->needs; n; n = n->next)
+		mentions += !n->system && n->id == all->rel->table->id;
+	for (uint32_t i = 0; i < all->n; i++)
+		if (wanted(arg, all->items[i].table))
+			return false;
+	return mentions == 1;
 }
 
 void

@@ -217,6 +217,10 @@ struct err *sql_next(
     struct sql_cursor *c, struct arena *row, struct val **vals);
 /* Rows returned or changed so far, for the command tag. */
 uint64_t sql_rows(const struct sql_cursor *c);
+/* Returns whether it is certain that the cursor reads no `wanted` partition or
+ * child through the table with this OID. It allocates nothing. */
+bool sql_cursor_prunes(const struct sql_cursor *c, uint32_t oid,
+    bool (*wanted)(const void *arg, const struct cl_table *t), const void *arg);
 void sql_close(struct sql_cursor *c);
 
 /* ---- names, for utilities ---- */

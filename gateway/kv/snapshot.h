@@ -51,6 +51,8 @@ struct gw_snapshot {
 	bool capped; /* or everywhere: it was guessed, or stamps are ahead */
 	/* Of a block that reads the present: the catalog when it began. */
 	const struct cl_catalog *catalog;
+	uint64_t roster;     /* and its gw_relay_roster_number; or 0 */
+	struct map *emptied; /* ids of partitions that it finds truncated */
 	struct map *checked; /* tables that snapshot_schema.c has looked up */
 	struct map *trees;   /* partitions that it has read, by their root */
 	struct gw_past_access *access; /* past_access.c; NULL at first */

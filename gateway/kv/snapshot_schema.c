@@ -4,10 +4,12 @@
 #include "base/mutate.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
+#include "cluster/publication.h"
 #include "gateway/kv/catalog_read.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_definitions.h"
+#include "gateway/lock/uses.h"
 #include "gateway/worker/view.h"
 
 /* What the statement's own transaction has done to a table. */
@@ -179,6 +181,25 @@ check_names(const struct cl_catalog *then, struct arena *a,
 	return was ? check_columns(a, what, t, &was->u.table) : NULL;
 }
 
+/* TRUNCATE of a partition does not wait for a block that has used only other
+ * partitions. So that block must not fail, and finds the partition empty. */
+static bool
+finds_empty(struct gw_stmt *s, const struct cl_table *t)
+{
+	struct gw_snapshot *snap = s->snapshot;
+
+	if (snap->emptied && map_get(snap->emptied, MAP_KEY(&t->id)))
+		return true;
+	if (snap->travels || !cl_table_was_truncated(t) ||
+	    !gw_has_level(s, CL_FEATURE_LOCK_RULES) ||
+	    !gw_uses_only_above(s, t))
+		return false;
+	if (!snap->emptied)
+		snap->emptied = map_new(snap->arena);
+	map_put(snap->emptied, MAP_KEY(&t->id), snap);
+	return true;
+}
+
 struct err *
 gw_snapshot_check_table(
     struct gw_stmt *s, struct arena *a, const struct sql_read *what, bool *own)
@@ -212,6 +233,9 @@ gw_snapshot_check_table(
 		TRY(object_then(s, a, &o->u.table, &then));
 		/* It gets its name when the transaction that fills it commits.
 		 */
+		if ((then->deleted || then->unnamed) &&
+		    finds_empty(s, &o->u.table))
+			return NULL;
 		if (then->deleted || then->unnamed)
 			return too_old(a, &o->u.table,
 			    first_id ? "The table was created"

@@ -12,7 +12,8 @@ bool gw_snapshot_has_index(void *stmt, const struct cl_index *index);
 
 /* Checks a table before it is read at a lasting snapshot that has its stamp.
  * 72000 if the table was truncated or rewritten later, or if its name or that
- * of a requested column meant something else then. Sets *own if the
+ * of a requested column meant something else then. A truncated partition is
+ * empty instead if the block has used only its ancestors. Sets *own if the
  * transaction itself made the table, whose newest rows are then read. May
  * yield. */
 struct err *gw_snapshot_check_table(

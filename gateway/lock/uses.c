@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/hierarchy.h"
 #include "cluster/leases.h"
 #include "cluster/oid.h"
 #include "gateway/lock/objlocks.h"
@@ -12,6 +13,10 @@
 #define FEW_USES 16u
 /* How often a waiting session looks for the end of a gate's lease. */
 #define RECHECK_US 100000u
+/* Relations share so many records of ended transactions. */
+#define ENDED_SLOTS 1021u
+/* By then the nodes have decided a commit whose outcome was unknown. */
+#define DOUBT_US 60000000u
 
 /* The reads, writes or locks of one relation by one transaction. */
 struct access {
@@ -26,9 +31,9 @@ struct use {
 	struct access change;      /* as `write`, but without mere row locks */
 	uint64_t load_statement;   /* the last COPY */
 	uint64_t needed_statement; /* the last one that names it for its rows */
-	bool read_in_block, without_key, overtaken, replaced;
-	bool may_write_later;
-	bool passed_idle; /* a lasting gate, whose owner was idle */
+	bool read_in_block, without_key, overtaken;
+	bool may_write_later; /* read with GW_TO_READ_THEN_WRITE */
+	bool passed_idle;     /* a lasting gate, whose owner was idle */
 };
 
 struct gate {
@@ -43,6 +48,10 @@ struct gate {
 struct gw_worker_uses {
 	struct list sessions, gates;
 	struct cond changed;
+	/* By OID: at or above the snapshot and commit of each transaction above
+	 * READ COMMITTED that has used the relation and has ended. */
+	cl_stamp ended[ENDED_SLOTS];
+	uint64_t doubt_until_us; /* one of those may commit later */
 };
 
 struct gw_uses {
@@ -66,7 +75,6 @@ struct gw_uses {
 	uint32_t gated;  /* gw_uses_take_gated */
 	bool in_snapshot;
 	bool timed_out; /* the transaction has passed a lasting gate for that */
-	bool lost_rows; /* some use may be `replaced` */
 
 	/* The ids of the gate at which it waits, and of one that its statement
 	 * may pass; or 0. */
@@ -181,7 +189,7 @@ gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to)
 	x->last_statement = u->statement;
 	use->read_in_block |= (to & GW_TO_READ_IN_BLOCK) != 0;
 	if (to & GW_TO_WRITE && !(to & GW_TO_LOCK_ROWS))
-		(void)note_access(u, &use->change);
+		note_access(u, &use->change)->last_statement = u->statement;
 	if (!(to & GW_TO_ONLY_INSERT))
 		use->needed_statement = u->statement;
 	if (to & GW_TO_LOAD)
@@ -242,7 +250,7 @@ gw_uses_withdraw(struct gw_uses *u)
 		if (x->change.first_statement == u->statement)
 			x->change.first_portal = 0;
 		x->read.last_statement = x->write.last_statement = 0;
-		x->load_statement = 0;
+		x->change.last_statement = x->load_statement = 0;
 		x->overtaken |= !x->read.first_portal && !x->write.first_portal;
 	}
 }
@@ -259,13 +267,28 @@ gw_uses_end_statement(struct gw_uses *u)
 void
 gw_uses_end_transaction(struct gw_uses *u)
 {
+	for (uint32_t i = 0; u->in_snapshot && i < u->n; i++) {
+		cl_stamp *ended =
+		    &u->worker->uses->ended[u->items[i].oid % ENDED_SLOTS];
+
+		if (*ended < u->ops->seen)
+			*ended = u->ops->seen;
+	}
 	if (u->index)
 		arena_free(u->index_arena);
 	u->index = NULL;
 	u->n = u->savepoint = 0;
-	u->timed_out = u->lost_rows = false;
+	u->timed_out = false;
 	gw_uses_end_statement(u);
 	u->transaction = u->statement;
+}
+
+void
+gw_uses_doubt_commit(struct gw_uses *u)
+{
+	if (u->in_snapshot)
+		u->worker->uses->doubt_until_us =
+		    world_mono_us(u->worker->world) + DOUBT_US;
 }
 
 void
@@ -298,10 +321,32 @@ gw_uses_overtaken(const struct gw_stmt *s, uint32_t oid)
 	       use_of(s->view->uses, oid)->overtaken;
 }
 
-bool
-gw_uses_replaced(struct gw_uses *u, uint32_t oid)
+static bool
+is_of_earlier_statement(const struct gw_uses *u, const struct access *x)
 {
-	return u->lost_rows && use_of(u, oid)->replaced;
+	return x->first_portal && x->first_statement != u->statement;
+}
+
+bool
+gw_uses_only_above(const struct gw_stmt *s, const struct cl_table *t)
+{
+	struct gw_uses *u = s->view ? s->view->uses : NULL;
+
+	if (!u || u->session->needs_siblings(u->arg) ||
+	    is_of_earlier_statement(u, &use_of(u, cl_table_oid(t))->read))
+		return false;
+	for (uint32_t i = 0; i < u->n; i++) {
+		const struct use *x = &u->items[i];
+		const struct cl_table *above =
+		    cl_table_by_oid(s->catalog, x->oid);
+
+		if (above && above->id != t->id &&
+		    (is_of_earlier_statement(u, &x->read) ||
+			is_of_earlier_statement(u, &x->write)) &&
+		    cl_descends_from(s->catalog, t, above))
+			return true;
+	}
+	return false;
 }
 
 uint64_t
@@ -340,8 +385,6 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 {
 	unsigned uses = x->read.first_portal ? GW_HAS_READ : 0;
 
-	if (uses && x->may_write_later && !u->timed_out)
-		uses |= GW_MAY_WRITE_LATER;
 	if (uses && x->read_in_block && !x->lock.first_portal)
 		uses |= GW_MAY_READ_AGAIN;
 	if (x->change.first_portal && !mutate("write_counts_as_lock"))
@@ -351,23 +394,43 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 		    GW_HAS_WRITTEN | (x->without_key ? GW_WRITES_UNLOCKED : 0);
 	else if (is_earlier(u, &x->read) && !x->lock.first_portal)
 		uses |= GW_HAS_ONLY_READ;
-	return uses && u->in_snapshot ? uses | GW_IN_SNAPSHOT : uses;
+	if (!uses || !u->in_snapshot)
+		return uses;
+	return uses | GW_IN_SNAPSHOT |
+	       (u->session->needs_siblings(u->arg) ? GW_TAKES_ROWS_BELOW : 0);
 }
 
-static unsigned
-running_uses(const struct gw_uses *u, const struct use *x)
+/* Whether the letter passes the transactions that only lock rows. */
+static bool
+spares_locks(unsigned wanted)
 {
-	if (x->load_statement == u->statement)
-		return GW_IS_READING | GW_IS_WRITING | GW_WRITES_UNLOCKED;
-	if (x->write.last_statement == u->statement)
-		return GW_IS_READING | GW_IS_WRITING;
-	return x->read.last_statement == u->statement ? GW_IS_READING : 0;
+	return wanted & GW_HAS_CHANGED && !(wanted & GW_HAS_WRITTEN);
+}
+
+/* Returns whether the letter waits for the running statement. */
+static bool
+is_running_user(const struct gw_uses *u, const struct use *x,
+    const struct cl_users_get *m, unsigned wanted)
+{
+	const struct access *write =
+	    spares_locks(wanted) ? &x->change : &x->write;
+
+	if (x->read.last_statement != u->statement &&
+	    x->write.last_statement != u->statement)
+		return false;
+	return wanted & GW_IS_READING ||
+	       (wanted & GW_IS_WRITING &&
+		   write->last_statement == u->statement) ||
+	       (wanted & GW_WRITES_UNLOCKED &&
+		   x->load_statement == u->statement) ||
+	       (wanted & GW_MAY_REACH &&
+		   !u->session->has_pruned(u->arg, x->oid, m));
 }
 
 static bool
 loses_rows(const struct gw_uses *u, const struct use *x, unsigned wanted)
 {
-	return wanted & GW_LOSES_ROWS && is_earlier(u, &x->read);
+	return wanted & GW_TAKES_ROWS && is_earlier(u, &x->read);
 }
 
 /* Whether a statement runs that needs none of the rows that the change takes.
@@ -378,7 +441,7 @@ runs_without_lost_rows(const struct gw_uses *u, const struct cl_users_get *m)
 	for (uint32_t i = 0; i < u->n; i++)
 		if (u->items[i].needed_statement == u->statement &&
 		    gw_uses_wanted(m, u->items[i].oid) &
-			(GW_LOSES_ROWS | GW_SHOWS_OTHER_ROWS))
+			(GW_TAKES_ROWS | GW_TAKES_ROWS_BELOW))
 			return false;
 	return u->portal && !mutate("idle_passer_awaited");
 }
@@ -393,21 +456,22 @@ stake_of(const struct gw_uses *u, const struct use *x,
 	unsigned wanted = gw_uses_wanted(m, x->oid);
 	bool misses_rows = loses_rows(u, x, wanted) &&
 			   !(x->passed_idle && runs_without_lost_rows(u, m));
+	const unsigned writers = GW_HAS_WRITTEN | GW_IS_WRITING;
 	bool has_written =
-	    is_earlier(u, wanted & GW_HAS_CHANGED ? &x->change : &x->write);
+	    is_earlier(u, spares_locks(wanted) ? &x->change : &x->write);
 
-	if (wanted & GW_WRITERS && (x->load_statement == u->statement ||
-				       (x->without_key && has_written)))
+	if (wanted & writers && (x->load_statement == u->statement ||
+				    (x->without_key && has_written)))
 		return GW_STAKE_FAILURE;
-	if (wanted & GW_LOSES_ROWS && has_written &&
+	if (wanted & GW_TAKES_ROWS && has_written &&
 	    x->write.first_statement != u->statement)
 		return GW_STAKE_FAILURE;
-	if (lasting_uses(u, x) & GW_MAY_WRITE_LATER &&
+	if (x->read.first_portal && x->may_write_later && !u->timed_out &&
 	    (misses_rows || (cursor && wanted & GW_BREAKS_CURSORS)) &&
 	    !mutate("losing_reader_overtaken"))
 		return GW_STAKE_FAILURE;
 	return cursor || has_written ||
-		       (wanted & ~(unsigned)(GW_WRITERS | GW_HAS_CHANGED) &&
+		       (wanted & ~(writers | GW_HAS_CHANGED) &&
 			   is_earlier(u, &x->read))
 		   ? GW_STAKE_TRANSACTION
 		   : GW_STAKE_STATEMENT;
@@ -428,11 +492,12 @@ is_user(
 	for (uint32_t i = 0; i < u->n; i++) {
 		const struct use *x = &u->items[i];
 		unsigned wanted = gw_uses_wanted(m, x->oid);
-		bool cursor = wanted & GW_IS_READING &&
-			      u->session->has_cursor(u->arg, x->oid);
+		bool cursor = wanted & (GW_IS_READING | GW_MAY_REACH) &&
+			      u->session->has_cursor(u->arg, x->oid,
+				  wanted & GW_IS_READING ? NULL : m);
 		enum gw_stake stake;
 
-		if (wanted & running_uses(u, x))
+		if (is_running_user(u, x, m, wanted))
 			out->oid = x->oid;
 		if (!cursor && !(wanted & lasting_uses(u, x)))
 			continue;
@@ -522,7 +587,8 @@ is_newcomer(struct gw_uses *u, uint32_t oid)
 static bool
 stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
 {
-	unsigned wanted = gw_uses_wanted(&g->letter, oid), uses = GW_IS_READING;
+	unsigned wanted = gw_uses_wanted(&g->letter, oid);
+	unsigned uses = GW_IS_READING | GW_MAY_REACH;
 	struct cl_user user;
 
 	if (!wanted || g->letter.pid == pid_of(u))
@@ -534,14 +600,12 @@ stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
 	if (g->lasting)
 		return wanted & to && !u->passes_lasting &&
 		       (to == GW_TO_INSERT_UNLOCKED || is_newcomer(u, oid));
-	if (to & GW_TO_WRITE)
+	if (to & GW_TO_WRITE && !(to & GW_TO_LOCK_ROWS && spares_locks(wanted)))
 		uses |= GW_IS_WRITING;
 	if (to & GW_TO_LOAD && is_newcomer(u, oid))
 		uses |= GW_WRITES_UNLOCKED;
 	if (to & GW_TO_READ_IN_BLOCK && is_newcomer(u, oid))
 		uses |= GW_MAY_READ_AGAIN;
-	if (to & GW_TO_READ_THEN_WRITE && is_newcomer(u, oid))
-		uses |= GW_MAY_WRITE_LATER;
 	return wanted & uses && (g->letter.step == GW_GATE_OPEN ||
 				    !is_user(u, &g->letter, &user));
 }
@@ -745,23 +809,18 @@ admit(struct gw_uses *u, const struct cl_users_get *m, bool awaited)
 	cond_broadcast(&u->worker->uses->changed);
 }
 
+/* A session that has read rows that the change takes must not read their table
+ * again (txn/truncated.h). */
 static void
 overtake(struct gw_uses *u, const struct cl_users_get *m)
 {
-	bool loses = false;
-
 	for (uint32_t i = 0; i < u->n; i++) {
-		struct use *x = &u->items[i];
-		unsigned wanted = gw_uses_wanted(m, x->oid);
+		unsigned wanted = gw_uses_wanted(m, u->items[i].oid);
 
 		if (wanted)
-			x->overtaken = !loses_rows(u, x, wanted);
-		loses |= loses_rows(u, x, wanted);
+			u->items[i].overtaken =
+			    !loses_rows(u, &u->items[i], wanted);
 	}
-	for (uint32_t i = 0; loses && i < m->n_relations; i++)
-		if (m->relations[i].uses & GW_SHOWS_OTHER_ROWS)
-			use_of(u, m->relations[i].oid)->replaced =
-			    u->lost_rows = true;
 }
 
 static void
@@ -772,6 +831,29 @@ note_kept_rows(struct gw_uses *u, const struct cl_users_get *m)
 			u->items[i].overtaken = true;
 }
 
+/* ROLLBACK TO keeps a read in the read set, so any entry counts. */
+static bool
+was_observed(struct gw_worker *w, const struct cl_users_get *m)
+{
+	if (world_mono_us(w->world) < w->uses->doubt_until_us)
+		return true;
+	for (uint32_t i = 0; i < m->n_relations; i++)
+		if (w->uses->ended[m->relations[i].oid % ENDED_SLOTS] >
+			m->since &&
+		    !mutate("ended_readers_forgotten"))
+			return true;
+	LIST_FOREACH(at, &w->uses->sessions)
+	{
+		const struct gw_uses *u = LIST_ENTRY(at, struct gw_uses, link);
+
+		for (uint32_t i = 0;
+		     u->in_snapshot && pid_of(u) != m->pid && i < u->n; i++)
+			if (gw_uses_wanted(m, u->items[i].oid))
+				return true;
+	}
+	return false;
+}
+
 void
 gw_uses_serve(
     struct gw_worker *w, const struct cl_users_get *m, struct buf *answer)
@@ -780,6 +862,12 @@ gw_uses_serve(
 	struct cl_users found = {0};
 	uint32_t cap = 0;
 
+	if (m->since) {
+		cl_msg_encode(answer, CL_MSG_USERS,
+		    &(struct cl_users){.users = &(struct cl_user){0},
+			.n_users = was_observed(w, m)});
+		return;
+	}
 	move_gate(w, m);
 	remove_open_gates(w);
 	if (m->step == GW_GATE_OPEN || m->step == GW_GATE_KEEP)

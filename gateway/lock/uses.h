@@ -5,87 +5,30 @@
 #ifndef GATEWAY_LOCK_USES_H
 #define GATEWAY_LOCK_USES_H
 
+#include "gateway/lock/use_bits.h"
 #include "gateway/worker/stmt.h"
 
-/* How a session uses a relation. The values of these enums are on the wire. */
-enum gw_use {
-	GW_HAS_READ = 1,
-	GW_HAS_WRITTEN = 2, /* or has locked rows */
-	/* A running statement or an open cursor names the relation, and so may
-	 * yet reach its partitions, or other tables through foreign keys. */
-	GW_IS_READING = 4,
-	GW_IS_WRITING = 8,
-	GW_IN_SNAPSHOT = 16, /* any use above READ COMMITTED */
-	/* In an earlier statement. The transaction has neither written nor
-	 * locked the relation, so no node knows it. */
-	GW_HAS_ONLY_READ = 32,
-	GW_MAY_READ_AGAIN = 64,   /* a block reads it without a table lock */
-	GW_MAY_WRITE_LATER = 128, /* read with GW_TO_READ_THEN_WRITE */
-	GW_WRITES_UNLOCKED = 256, /* by COPY, or in a block without a key */
-	GW_HAS_CHANGED = 512,     /* has written, and not only locked rows */
-	/* A temporary table stores the type that has this id in its OID. Such a
-	 * use outlasts transactions, so nothing waits for it. */
-	GW_STORES_TYPE = 2048,
-	GW_WRITERS = GW_HAS_WRITTEN | GW_IS_WRITING,
-	GW_ALL_USERS = GW_WRITERS | GW_HAS_READ | GW_IS_READING | GW_IN_SNAPSHOT
-};
-
-/* What a change does to a table. A letter has these bits beside the uses. */
-enum gw_effect {
-	GW_BREAKS_CURSORS = 4096,
-	GW_LOSES_ROWS = 8192, /* a name that has led to them shows others */
-	GW_SHOWS_OTHER_ROWS = 16384, /* the relation now has such a name */
-	GW_KEEPS_ROWS = 32768        /* in spite of its new generation */
-};
-
-/* What a user would notice of a change, in ascending order. */
-enum gw_stake {
-	GW_STAKE_STATEMENT = 0,   /* its running statement restarts */
-	GW_STAKE_TRANSACTION = 1, /* its statements see two definitions */
-	GW_STAKE_FAILURE = 2      /* it loses rows that it has used */
-};
-
-enum gw_gate_step {
-	GW_GATE_NONE = 0,
-	GW_GATE_CLOSE = 1,
-	GW_GATE_OPEN = 2,
-	/* Sets the relations of a *lasting* gate, with intents in place of
-	 * uses. It stops only transactions that do not use the relation yet. */
-	GW_GATE_KEEP = 3
-};
-
-/* What a statement is about to do with a relation. A plain read has no bit. */
-enum gw_intent {
-	GW_TO_WRITE = 1,
-	GW_TO_READ_IN_BLOCK = 2,
-	GW_TO_OPEN_CURSOR = 4,
-	/* The next two are only of READ COMMITTED transactions that can write.
-	 */
-	GW_TO_READ_THEN_WRITE = 8,
-	GW_TO_READ_LAZILY = 16, /* by a cursor that cannot read ahead */
-	GW_TO_INSERT_UNLOCKED = 32,
-	GW_TO_LOAD = 64,       /* with GW_TO_WRITE */
-	GW_TO_LOCK_ROWS = 128, /* with GW_TO_WRITE, if it does no more */
-	/* With GW_TO_WRITE. No node knows of a view's change, so such a
-	   statement never passes a lasting gate. */
-	GW_TO_WRITE_VIEW = 256,
-	GW_TO_ONLY_INSERT = 512, /* it needs none of the relation's rows */
-	/* Only in a lasting gate, where it replaces GW_TO_READ_THEN_WRITE. */
-	GW_OWNER_IS_IDLE = 1024
-};
-
-/* That wait has a mode of its own in lists of locks, by which the waits-for
- * graph tells it from the waits that a gate's owner can end. */
+/* The wait of GW_TO_WRITE_VIEW has a mode of its own in lists of locks, by
+ * which the waits-for graph tells it from the waits that a gate's owner can
+ * end. */
 #define GW_VIEW_WAIT_MODE CL_ROW_SHARE_MODE
 
 /* Those of one session. */
 struct gw_uses;
 /* Questions to the session, which do not yield. */
 struct gw_uses_ops {
-	bool (*has_cursor)(void *arg, uint32_t oid); /* that names it */
-	bool (*can_restart)(void *arg);              /* the running statement */
+	/* Whether an open cursor names the relation. Given a letter, one that
+	 * has pruned the letter's relations does not count. */
+	bool (*has_cursor)(
+	    void *arg, uint32_t oid, const struct cl_users_get *m);
+	/* The next three are about the running statement. */
+	bool (*has_pruned)(
+	    void *arg, uint32_t oid, const struct cl_users_get *m);
+	bool (*can_restart)(void *arg);
 	bool (*waits_early)(void *arg);
 	bool (*stores_type)(void *arg, uint32_t id);
+	/* Whether its snapshot must keep the rows of all partitions. */
+	bool (*needs_siblings)(void *arg);
 };
 
 /* Lives in `a`, and needs gw_uses_close before that is freed. */
@@ -127,15 +70,18 @@ void gw_uses_withdraw(struct gw_uses *u);
 /* The outermost statement has ended. */
 void gw_uses_end_statement(struct gw_uses *u);
 void gw_uses_end_transaction(struct gw_uses *u);
+/* The outcome of the transaction's commit is unknown, and so is its time. */
+void gw_uses_doubt_commit(struct gw_uses *u);
 /* Savepoints have rising numbers. Going back ends the uses since that one. */
 void gw_uses_savepoint(struct gw_uses *u, uint32_t savepoint);
 void gw_uses_back(struct gw_uses *u, uint32_t savepoint);
 /* Returns whether the transaction may go on with the table's new generation,
  * because it has lost no rows of an earlier statement. */
 bool gw_uses_overtaken(const struct gw_stmt *s, uint32_t oid);
-/* Returns whether the relation has the name under which the transaction has
- * read rows that it has lost. */
-bool gw_uses_replaced(struct gw_uses *u, uint32_t oid);
+/* Returns whether an earlier statement has used an ancestor of the table, and
+ * none has read the table itself. TRUNCATE does not wait for such a user,
+ * unless it `needs_siblings`; then this returns false. */
+bool gw_uses_only_above(const struct gw_stmt *s, const struct cl_table *t);
 /* Returns 0 during a statement, and else a number that each statement raises.
  */
 uint64_t gw_uses_idle_mark(const struct gw_uses *u);

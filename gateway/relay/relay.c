@@ -41,6 +41,7 @@ struct gw_relay {
 	uint64_t polls;
 	/* From the newest RELAY_MAIL. */
 	uint64_t epoch, roster, missed, seen, completed;
+	uint64_t rosters; /* gw_relay_roster_number */
 	struct arena *roster_arena;
 	struct cl_relay_worker *known;
 	uint32_t n_known;
@@ -78,6 +79,18 @@ gw_relay_in_roster(const struct gw_relay *r, uint64_t worker)
 		if (r->known[i].id == worker)
 			return true;
 	return false;
+}
+
+uint64_t
+gw_relay_roster_number(const struct gw_relay *r)
+{
+	return r->rosters;
+}
+
+uint32_t
+gw_relay_roster_size(const struct gw_relay *r)
+{
+	return r->n_known;
 }
 
 bool
@@ -204,6 +217,7 @@ take_mail(struct gw_relay *r, struct arena *a, const struct cl_relay_poll *poll,
 		r->completed = mail->completed;
 	if (mail->number < CL_RELAY_NUMBERS)
 		r->w->number = mail->number;
+	r->rosters += r->epoch != mail->epoch || r->roster != mail->roster;
 	r->epoch = mail->epoch;
 	r->roster = mail->roster;
 	r->heard_us = world_watch_us(r->w->world);

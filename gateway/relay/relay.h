@@ -29,6 +29,10 @@ struct gw_relay *gw_relay_start(
 void gw_relay_stop(struct gw_relay *r);
 uint64_t gw_relay_id(const struct gw_relay *r);
 bool gw_relay_in_roster(const struct gw_relay *r, uint64_t worker);
+/* Returns a number that rises whenever this worker learns of another roster, or
+ * 0 before the first one; and the workers in that roster. */
+uint64_t gw_relay_roster_number(const struct gw_relay *r);
+uint32_t gw_relay_roster_size(const struct gw_relay *r);
 /* False at feature level 2, whose nodes have no relay. */
 bool gw_relay_possible(const struct gw_relay *r);
 /* Waits briefly for the first attempt to attach, which settles w->number. */

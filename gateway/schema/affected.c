@@ -7,9 +7,6 @@
 #include "cluster/publication.h"
 #include "sql/partition/tree.h"
 
-/* The users that rely on where a table's rows are stored. */
-#define SCANS (GW_IS_READING | GW_IN_SNAPSHOT)
-
 /* A search for the tables from which a statement can reach a given one. */
 struct origins {
 	struct arena *arena;
@@ -41,13 +38,16 @@ origins_of(
 	return o;
 }
 
+/* Adds the party under each table but the first, and under their ancestors. */
 static void
-add_ancestors_and_end(struct origins *o, struct gw_user_wait *w, unsigned uses)
+add_ancestors_and_end(struct origins *o, struct gw_user_wait *w,
+    enum gw_rule rule, enum gw_party party)
 {
 	for (uint32_t i = 0; i < o->n; i++) {
 		const struct cl_table *t = o->tables[i];
 
-		gw_users_add(w, cl_table_oid(t), uses);
+		if (i)
+			gw_users_add(w, cl_table_oid(t), rule, party);
 		if (t->partitioning.parent)
 			add_origin(o, cl_table_by_oid(
 					  o->catalog, t->partitioning.parent));
@@ -58,12 +58,14 @@ add_ancestors_and_end(struct origins *o, struct gw_user_wait *w, unsigned uses)
 	arena_free(o->arena);
 }
 
-/* A write to a parent may cascade to the table, and one to a child relies on
- * the table's keys. */
+/* A write to a parent may cascade to the table. One to a child locks its rows.
+ */
 void
 gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *t)
 {
+	enum gw_rule rule =
+	    w->spares_locks ? GW_RULE_CONSTRAINS : GW_RULE_ALTERS;
 	struct origins o = origins_of(w->arena, c, t);
 	const struct cl_foreign *f;
 
@@ -73,24 +75,24 @@ gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
 			if (!i || f->on_delete > CL_RESTRICT ||
 			    f->on_update > CL_RESTRICT)
 				add_origin(&o, cl_catalog_table(c, f->parent));
-	for (size_t at = 0; (f = cl_foreign_to_rows(c, t->id, &at));)
-		add_origin(&o, cl_catalog_table(c, f->table));
-	gw_users_add(w, cl_table_oid(t),
-	    w->spares_locks ? GW_HAS_CHANGED | GW_IS_WRITING : GW_WRITERS);
-	add_ancestors_and_end(&o, w, GW_IS_WRITING);
+	if (!w->spares_locks || !gw_has_level(w->stmt, CL_FEATURE_LOCK_RULES))
+		for (size_t at = 0; (f = cl_foreign_to_rows(c, t->id, &at));)
+			add_origin(&o, cl_catalog_table(c, f->table));
+	gw_users_add(w, cl_table_oid(t), rule, GW_WRITERS);
+	add_ancestors_and_end(&o, w, rule, GW_WRITERS_NEARBY);
 }
 
-static void
-add_readers(struct gw_user_wait *w, const struct cl_catalog *c,
-    const struct cl_table *t, unsigned uses)
+void
+gw_affected_by_rule(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t, enum gw_rule rule)
 {
 	struct origins o;
 
 	if (!t || mutate("readers_ignored"))
 		return;
 	o = origins_of(w->arena, c, t);
-	gw_users_add(w, cl_table_oid(t), uses);
-	add_ancestors_and_end(&o, w, uses & (SCANS | GW_BREAKS_CURSORS));
+	gw_users_add(w, cl_table_oid(t), rule, GW_READERS);
+	add_ancestors_and_end(&o, w, rule, GW_READERS_ABOVE);
 }
 
 static void
@@ -98,10 +100,12 @@ add_readers_of_parents(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *t)
 {
 	if (t->partitioning.parent)
-		add_readers(
-		    w, c, cl_table_by_oid(c, t->partitioning.parent), SCANS);
+		gw_affected_by_rule(w, c,
+		    cl_table_by_oid(c, t->partitioning.parent),
+		    GW_RULE_LOSES_CHILD);
 	for (uint32_t i = 0; i < t->n_parents; i++)
-		add_readers(w, c, cl_table_by_oid(c, t->parents[i]), SCANS);
+		gw_affected_by_rule(w, c, cl_table_by_oid(c, t->parents[i]),
+		    GW_RULE_LOSES_CHILD);
 }
 
 static bool
@@ -140,10 +144,16 @@ void
 gw_affected_by_table(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *from, const struct cl_table *to)
 {
-	if (!gw_keeps_rows(from, to) || !keeps_columns(from, to))
-		add_readers(w, c, from, GW_ALL_USERS);
-	if (!to || to->id != from->id)
-		add_readers(w, c, from, SCANS | GW_BREAKS_CURSORS);
+	if (!gw_keeps_rows(from, to))
+		gw_affected_by_rule(w, c, from,
+		    to && cl_table_was_truncated(to) &&
+			    gw_has_level(w->stmt, CL_FEATURE_LOCK_RULES)
+			? GW_RULE_EMPTIES
+			: GW_RULE_REMOVES_ROWS);
+	else if (to->id != from->id)
+		gw_affected_by_rule(w, c, from, GW_RULE_MOVES_ROWS);
+	if (to && !keeps_columns(from, to))
+		gw_affected_by_rule(w, c, from, GW_RULE_REMOVES_COLUMN);
 	if (to && !keeps_parents(from, to))
 		add_readers_of_parents(w, c, from);
 }
@@ -209,9 +219,9 @@ gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
 	if (was->kind == CL_INDEX) {
 		if (was->u.index.state == CL_INDEX_PUBLIC &&
 		    !cl_catalog_index(to, id))
-			add_readers(w, from,
+			gw_affected_by_rule(w, from,
 			    cl_catalog_table(from, was->u.index.table),
-			    GW_IS_READING | GW_BREAKS_CURSORS);
+			    GW_RULE_DROPS_INDEX);
 		return;
 	}
 	is = cl_relation_by_oid(to, cl_object_oid(was));
@@ -220,20 +230,24 @@ gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
 		    w, from, &was->u.table, is ? &is->u.table : NULL);
 	if (is && is->kind == CL_TABLE &&
 	    narrows_default(from, to, &is->u.table))
-		add_readers(w, from, &was->u.table, GW_IN_SNAPSHOT);
+		gw_affected_by_rule(
+		    w, from, &was->u.table, GW_RULE_NARROWS_DEFAULT);
 	if (!is || !keeps_names(was, is))
-		gw_users_add(w, cl_object_oid(was), GW_ALL_USERS);
+		gw_users_add(
+		    w, cl_object_oid(was), GW_RULE_REMOVES_NAME, GW_READERS);
 	else if (was->kind == CL_VIEW && redirects_writes(was, is))
-		gw_users_add(w, cl_object_oid(was), GW_WRITERS);
+		gw_users_add(
+		    w, cl_object_oid(was), GW_RULE_REDIRECTS_VIEW, GW_WRITERS);
 }
 
 void
-gw_affected_lazy_readers(struct gw_user_wait *w, const struct cl_catalog *c,
-    const struct cl_table *t)
+gw_affected_newcomers_by_rule(struct gw_user_wait *w,
+    const struct cl_catalog *c, const struct cl_table *t, enum gw_rule rule)
 {
 	struct origins o = origins_of(w->arena, c, t);
 
-	add_ancestors_and_end(&o, w, GW_TO_READ_LAZILY);
+	gw_users_add(w, cl_table_oid(t), rule, GW_NEWCOMERS);
+	add_ancestors_and_end(&o, w, rule, GW_NEWCOMERS_ABOVE);
 }
 
 /* Unlike that of TRUNCATE, the new table of a rewrite exists already. No reader
@@ -250,41 +264,19 @@ gw_affected_newcomers(struct gw_user_wait *w, const struct cl_catalog *from,
 
 	if (view && redirects_writes(view, cl_find(to, CL_VIEW, id)) &&
 	    !mutate("view_writer_passes"))
-		gw_users_add(w, cl_object_oid(view), GW_TO_WRITE_VIEW);
+		gw_users_add(w, cl_object_oid(view), GW_RULE_REDIRECTS_VIEW,
+		    GW_NEWCOMERS);
 	if (!was || was->unnamed || was->u.table.query ||
 	    (x && cl_catalog_index(to, id)))
 		return;
 	is = cl_relation_by_oid(to, cl_object_oid(was));
-	if (!is || !cl_catalog_table(from, is->id) || !keeps_names(was, is))
-		gw_users_add(w, cl_object_oid(was), GW_TO_READ_THEN_WRITE);
-	if (!is || x || is->id != was->id)
-		gw_affected_lazy_readers(w, from, &was->u.table);
-}
-
-/* A view that takes the name of a renamed table is taken to show its rows. */
-void
-gw_affected_names(struct gw_user_wait *w, const struct cl_catalog *from,
-    const struct cl_catalog *to, uint32_t oid)
-{
-	const struct cl_table *was = cl_table_by_oid(from, oid);
-	const struct cl_object *heir;
-	bool kept, shown;
-
-	if (!was)
-		return;
-	kept = gw_keeps_rows(was, cl_table_by_oid(to, oid));
-	heir = cl_find_relation(to, was->schema, was->name);
-	shown =
-	    heir &&
-	    (!kept || (heir->kind == CL_TABLE && cl_object_oid(heir) != oid));
-	if (shown)
-		gw_users_add(w, cl_object_oid(heir), GW_SHOWS_OTHER_ROWS);
-	if (!kept && (was->partitioning.parent || was->n_parents)) {
-		struct origins o = origins_of(w->arena, from, was);
-
-		add_ancestors_and_end(&o, w, GW_SHOWS_OTHER_ROWS);
-		shown = true;
-	}
-	if (shown)
-		gw_users_add(w, oid, GW_LOSES_ROWS | GW_MAY_WRITE_LATER);
+	if (!is || !cl_catalog_table(from, is->id))
+		gw_affected_newcomers_by_rule(
+		    w, from, &was->u.table, GW_RULE_REMOVES_ROWS);
+	else if (x || is->id != was->id)
+		gw_affected_newcomers_by_rule(w, from, &was->u.table,
+		    x ? GW_RULE_DROPS_INDEX : GW_RULE_MOVES_ROWS);
+	if (is && !keeps_names(was, is))
+		gw_affected_newcomers_by_rule(
+		    w, from, &was->u.table, GW_RULE_REMOVES_NAME);
 }

@@ -1,4 +1,5 @@
-/* Which users of a relation a change of the catalog would harm. */
+/* Classifies a change of the catalog by the rules in lock/rules.def, and finds
+ * the relations under which its users are noted. */
 #ifndef GATEWAY_SCHEMA_AFFECTED_H
 #define GATEWAY_SCHEMA_AFFECTED_H
 
@@ -8,6 +9,9 @@
  */
 void gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *t);
+/* Adds the readers that the rule waits for, also through t's ancestors. */
+void gw_affected_by_rule(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t, enum gw_rule rule);
 /* Adds the users that cannot go on when the object with this id, of any kind,
  * changes between the two catalogs. Most changes harm no reader. */
 void gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
@@ -21,13 +25,8 @@ bool gw_keeps_rows(const struct cl_table *from, const struct cl_table *to);
  * passed its hold and then had to wait for it. */
 void gw_affected_newcomers(struct gw_user_wait *w,
     const struct cl_catalog *from, const struct cl_catalog *to, uint32_t id);
-/* The same for a table whose rows are copied to a new one. */
-void gw_affected_lazy_readers(struct gw_user_wait *w,
-    const struct cl_catalog *c, const struct cl_table *t);
-/* For a table that is truncated, dropped or renamed between the catalogs. Adds
- * the effects (enum gw_effect) if a query of it would succeed with other rows.
- */
-void gw_affected_names(struct gw_user_wait *w, const struct cl_catalog *from,
-    const struct cl_catalog *to, uint32_t oid);
+/* The same for a table and a known rule. */
+void gw_affected_newcomers_by_rule(struct gw_user_wait *w,
+    const struct cl_catalog *c, const struct cl_table *t, enum gw_rule rule);
 
 #endif

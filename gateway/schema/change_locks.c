@@ -162,8 +162,16 @@ is_held_against_locks(const struct gw_change *ch, uint32_t table)
 	    ch->stmt->worker->view, ch->stmt->worker, table);
 }
 
-/* Whether the table keeps its rows and their versions. The backfill of entry
- * rows needs the row locks itself. */
+/* A backfill that cannot load its entry rows needs the row locks itself. */
+static bool
+locks_to_backfill(const struct gw_stmt *s, const struct cl_index *x)
+{
+	return cl_index_has_entries(x) &&
+	       (!gw_has_level(s, CL_FEATURE_LOCK_RULES) ||
+		   (x->deferrable && x->copy_of));
+}
+
+/* Whether the table keeps its rows and their versions. */
 static bool
 keeps_row_locks(const struct gw_change *ch, const struct gw_claims *claims,
     const struct cl_object *after)
@@ -177,7 +185,7 @@ keeps_row_locks(const struct gw_change *ch, const struct gw_claims *claims,
 		return false;
 	for (size_t at = 0;
 	     (x = cl_index_each(cl_ddl_outcome(ch->ddl), old->id, &at));)
-		if (cl_index_has_entries(x) &&
+		if (locks_to_backfill(ch->stmt, x) &&
 		    !cl_catalog_index(ch->base, x->id))
 			return false;
 	return true;
@@ -240,15 +248,8 @@ add_harmed_readers(struct gw_change *ch, const struct gw_claims *claims,
 }
 
 /* DETACH CONCURRENTLY hides its partition from new snapshots, so it has to wait
- * only for the older ones. */
-static void
-pass_new_snapshots(struct gw_user_wait *w)
-{
-	for (uint32_t i = 0; i < w->n; i++)
-		w->relations[i].uses &= (uint16_t)~GW_IN_SNAPSHOT;
-}
-
-/* The announcement keeps the partition hidden once its hold stops writers. */
+ * only for the older ones. The announcement keeps the partition hidden once its
+ * hold stops writers. */
 static struct err *
 prepare_detach(struct gw_change *ch, struct gw_user_wait *w)
 {
@@ -266,7 +267,7 @@ prepare_detach(struct gw_change *ch, struct gw_user_wait *w)
 		return NULL;
 	if (!s->pending->announced)
 		e = gw_users_await(w);
-	pass_new_snapshots(w);
+	gw_users_pass_snapshots(w);
 	return e ? err_copy(ch->arena, e) : gw_pending_announce(s, ch->arena);
 }
 
@@ -321,7 +322,8 @@ newcomers_of(struct gw_change *ch, const struct gw_claims *claims)
 			    &w, ch->base, cl_ddl_outcome(ch->ddl), id);
 	}
 	if (old)
-		gw_affected_lazy_readers(&w, committed, old);
+		gw_affected_newcomers_by_rule(
+		    &w, committed, old, GW_RULE_MOVES_ROWS);
 	return w;
 }
 
@@ -345,11 +347,6 @@ lock_among_users(struct gw_change *ch, const struct gw_claims *claims,
 	if (p->n_undo)
 		w->overtakes = GW_STAKE_TRANSACTION;
 	add_harmed_readers(ch, claims, staged, w);
-	/* COMMIT would find the same deadlock, but only after all the work. */
-	for (uint32_t i = 0; i < later.n; i++)
-		if (later.relations[i].uses & GW_TO_READ_THEN_WRITE)
-			gw_affected_names(w, ch->base, cl_ddl_outcome(ch->ddl),
-			    later.relations[i].oid);
 	if (manner_of(s) == GW_DDL_CONCURRENT)
 		TRY(prepare_detach(ch, w));
 	TRY(exclude_users(ch, w, gate));
@@ -429,8 +426,30 @@ add_readers_of_load(struct gw_user_wait *w, const struct cl_catalog *committed,
 	rewritten = *is;
 	rewritten.generation = cl_table_generation(was);
 	gw_affected_by_table(w, committed, was, &rewritten);
-	gw_users_add(w, oid, GW_KEEPS_ROWS);
+	gw_affected_by_rule(w, committed, was, GW_RULE_LOADS_ROWS);
 	return true;
+}
+
+/* Only the lasting gate shows a TRUNCATE that a load or rewrite has followed.
+ */
+static void
+add_readers_of_truncated(struct gw_user_wait *w,
+    const struct cl_catalog *committed, const struct cl_catalog *own,
+    const struct map *guarded)
+{
+	struct str key;
+	void *value;
+
+	for (size_t at = 0; map_next(guarded, &at, &key, &value);) {
+		const struct cl_table *was, *is;
+		uint32_t oid;
+
+		memcpy(&oid, key.p, sizeof oid);
+		was = cl_table_by_oid(committed, oid);
+		is = cl_table_by_oid(own, oid);
+		if (was && is && !gw_keeps_rows(was, is))
+			gw_affected_by_rule(w, committed, was, GW_RULE_EMPTIES);
+	}
 }
 
 struct err *
@@ -441,8 +460,6 @@ gw_pending_await_readers(struct gw_stmt *s, struct arena *a)
 	    .stmt = s, .arena = a, .overtakes = GW_STAKE_TRANSACTION};
 	const struct cl_catalog *committed, *own;
 	const struct map *guarded;
-	struct str key;
-	void *value;
 
 	if (!p || !p->may_harm_readers || p->gate ||
 	    (p->out_of_patience && gw_pending_wait_limit(s)) ||
@@ -462,13 +479,8 @@ gw_pending_await_readers(struct gw_stmt *s, struct arena *a)
 			    &w, committed, own, p->undo[i].id, guarded)))
 			gw_affected_readers(&w, committed, own, p->undo[i].id);
 	if (p->announced && manner_of(s) == GW_DDL_CONCURRENT)
-		pass_new_snapshots(&w);
-	for (size_t at = 0; map_next(guarded, &at, &key, &value);) {
-		uint32_t oid;
-
-		memcpy(&oid, key.p, sizeof oid);
-		gw_affected_names(&w, committed, own, oid);
-	}
+		gw_users_pass_snapshots(&w);
+	add_readers_of_truncated(&w, committed, own, guarded);
 	return gw_users_exclude(&w, &p->gate);
 }
 

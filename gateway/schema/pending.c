@@ -324,13 +324,18 @@ announce_partitions(const struct gw_pending *p)
 }
 
 /* TRUNCATE and DROP write rows in effect, so a serializable transaction needs
- * the commit that validates its reads. */
+ * the commit that validates its reads. It can instead be ordered at its
+ * snapshot if no transaction that follows the snapshot has used those tables.
+ * The gate of COMMIT keeps further users out. */
 static bool
-removes_rows(struct gw_pending *p)
+must_validate(
+    struct gw_stmt *s, struct arena *a, const struct gw_snapshot *block)
 {
+	struct gw_pending *p = s->pending;
 	const struct cl_catalog *own = gw_view_now(p->view, p->worker);
 	const struct cl_catalog *committed =
 	    gw_view_now(p->worker->view, p->worker);
+	struct gw_user_wait w = {.stmt = s, .arena = a};
 
 	for (uint32_t i = 0; i < p->n_undo; i++) {
 		const struct cl_table *was =
@@ -339,13 +344,16 @@ removes_rows(struct gw_pending *p)
 		if (was && !was->query &&
 		    !gw_keeps_rows(
 			was, cl_table_by_oid(own, cl_table_oid(was))))
-			return true;
+			gw_users_add(&w, cl_table_oid(was),
+			    GW_RULE_REMOVES_ROWS, GW_READERS);
 	}
-	return false;
+	return w.n &&
+	       !(p->gate && !p->has_loaded && gw_users_none_since(&w, block));
 }
 
 struct err *
-gw_pending_prepare(struct gw_stmt *s, struct arena *a)
+gw_pending_prepare(
+    struct gw_stmt *s, struct arena *a, const struct gw_snapshot *block)
 {
 	struct gw_pending *p = s->pending;
 	struct err *e;
@@ -353,7 +361,7 @@ gw_pending_prepare(struct gw_stmt *s, struct arena *a)
 	if (p->doomed)
 		return gw_pending_lost(a);
 	if (!p->n_undo || !(gw_overlay_size(gw_overlay_now(p->block)) ||
-			      (p->reads && removes_rows(p))))
+			      (p->reads && must_validate(s, a, block))))
 		return NULL;
 	announce_partitions(p);
 	e = gw_events_write_excess(p, a);

@@ -9,6 +9,7 @@
 #include "sql/sql.h"
 
 struct gw_reads;
+struct gw_snapshot;
 
 /* How a statement's changes treat the writers of their tables. */
 enum gw_ddl_manner {
@@ -101,8 +102,10 @@ struct err *gw_pending_await_readers(struct gw_stmt *s, struct arena *a);
 struct err *gw_pending_commit_alone(
     struct gw_stmt *s, struct arena *a, struct err *e);
 /* COMMIT calls this before it commits the write set. If there is one, the
- * outcome row joins it, and committing it decides the transaction. */
-struct err *gw_pending_prepare(struct gw_stmt *s, struct arena *a);
+ * outcome row joins it, and committing it decides the transaction. `block` is
+ * the snapshot of a block above READ COMMITTED, or NULL. */
+struct err *gw_pending_prepare(
+    struct gw_stmt *s, struct arena *a, const struct gw_snapshot *block);
 /* Ends the transaction: publishes its changes if `e` is NULL, and undoes them
  * if it says that nothing was committed. Returns the error for the client. */
 struct err *gw_pending_commit(

@@ -29,9 +29,8 @@ gw_temp_users_find(struct gw_stmt *s, struct arena *a,
 
 		if (kind == CL_TYPE ||
 		    (refuses && (kind == CL_TABLE || kind == CL_VIEW)))
-			gw_users_add(&w,
-			    ex_user_type_id(sql_type_oid(objects[i])),
-			    GW_STORES_TYPE);
+			gw_users_add_type(
+			    &w, ex_user_type_id(sql_type_oid(objects[i])));
 		waits |= refuses && kind == CL_TYPE;
 	}
 	if (w.n && waits && !mutate("temp_users_asked_briefly"))

@@ -1,6 +1,7 @@
 #include "gateway/schema/users.h"
 
 #include "base/mutate.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
@@ -498,14 +499,34 @@ run_round(struct waiting *w, const struct cl_users_get *letter,
 
 /* ---- all attempts ---- */
 
-void
-gw_users_add(struct gw_user_wait *w, uint32_t oid, unsigned uses)
+static void
+add_uses(struct gw_user_wait *w, uint32_t oid, unsigned uses)
 {
 	if (!uses || cl_id_is_temp(oid))
 		return;
 	w->relations = arena_more(
 	    w->arena, w->relations, w->n, &w->cap, sizeof *w->relations);
 	w->relations[w->n++] = (struct cl_relation_uses){oid, (uint16_t)uses};
+}
+
+void
+gw_users_add(struct gw_user_wait *w, uint32_t oid, enum gw_rule rule,
+    enum gw_party party)
+{
+	add_uses(w, oid, gw_rule_bits(rule, party, gw_level(w->stmt->worker)));
+}
+
+void
+gw_users_add_type(struct gw_user_wait *w, uint32_t id)
+{
+	add_uses(w, id, GW_STORES_TYPE);
+}
+
+void
+gw_users_pass_snapshots(struct gw_user_wait *w)
+{
+	for (uint32_t i = 0; i < w->n; i++)
+		w->relations[i].uses &= (uint16_t)~GW_IN_SNAPSHOT;
 }
 
 static struct err *
@@ -540,6 +561,50 @@ gw_users_any(struct gw_user_wait *what)
 		return false;
 	sent = send_briefly(what->stmt, what->arena, &w.letter);
 	return sent && sent->n_answers;
+}
+
+static bool
+has_witness(const struct gw_worker *w)
+{
+	const struct cl_catalog *c = gw_catalog_now(w->catalog);
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
+		if (o->u.member.witness)
+			return true;
+	return false;
+}
+
+/* A worker that has left the roster has taken its records with it. The poll
+ * that brings the letter shows any earlier change of the roster, and a later
+ * departure leaves an answer missing. A witness has a roster of its own. */
+bool
+gw_users_none_since(struct gw_user_wait *what, const struct gw_snapshot *block)
+{
+	const struct gw_relay *relay = what->stmt->worker->relay;
+	const struct cl_relay_sent *sent;
+	struct waiting w;
+
+	if (!what->n || !relay || !block || !block->roster ||
+	    !block->kept.stamp || has_witness(what->stmt->worker) ||
+	    !gw_has_level(what->stmt, CL_FEATURE_LOCK_RULES) ||
+	    begin_waiting(&w, what))
+		return false;
+	w.letter.since = block->kept.stamp;
+	sent = send_briefly(what->stmt, what->arena, &w.letter);
+	if (!sent || ((gw_relay_roster_number(relay) != block->roster ||
+			  sent->n_answers != gw_relay_roster_size(relay)) &&
+			 !mutate("departed_readers_forgotten")))
+		return false;
+	for (uint32_t i = 0; i < sent->n_answers; i++) {
+		void *in;
+
+		if (cl_msg_decode(what->arena, CL_MSG_USERS,
+			sent->answers[i].body, &in) ||
+		    ((const struct cl_users *)in)->n_users)
+			return false;
+	}
+	return true;
 }
 
 struct err *
@@ -581,8 +646,9 @@ add_witnesses(struct waiting *w)
 	bool harms = false;
 
 	for (uint32_t i = 0; i < w->letter.n_relations; i++)
-		harms |= (w->letter.relations[i].uses & GW_ALL_USERS &
-			     ~GW_WRITERS) != 0;
+		harms |=
+		    (w->letter.relations[i].uses &
+			(GW_HAS_READ | GW_IS_READING | GW_IN_SNAPSHOT)) != 0;
 	for (size_t at = 0; harms && (o = cl_each(c, CL_MEMBER, &at));)
 		if (o->u.member.witness) {
 			w->next = arena_dup(w->what->arena, w, sizeof *w);

@@ -4,11 +4,12 @@
 #define GATEWAY_SCHEMA_USERS_H
 
 #include "base/map.h"
-#include "cluster/locks.h"
+#include "gateway/lock/rules.h"
 #include "gateway/lock/uses.h"
 
 /* A closed gate, which keeps new users out. */
 struct gw_gate;
+struct gw_snapshot;
 
 struct gw_user_wait {
 	struct gw_stmt *stmt;
@@ -28,14 +29,25 @@ struct gw_user_wait {
 	uint64_t until_us; /* then the wait ends in spite of users; 0: never */
 };
 
-/* Adds uses (enum gw_use) of a relation to those that must end. */
-void gw_users_add(struct gw_user_wait *w, uint32_t oid, unsigned uses);
+/* Adds the party of a relation's users that the rule waits for or stops. */
+void gw_users_add(struct gw_user_wait *w, uint32_t oid, enum gw_rule rule,
+    enum gw_party party);
+/* Adds the sessions whose temporary tables store the type with this id. */
+void gw_users_add_type(struct gw_user_wait *w, uint32_t id);
+/* Leaves out the users that count only for their snapshots. */
+void gw_users_pass_snapshots(struct gw_user_wait *w);
 /* Returns whether a worker reports a user; false if any worker is slow to
  * answer. Yields. */
 bool gw_users_any(struct gw_user_wait *w);
 /* The same, but waits until each worker has answered or has left the roster.
  * Fails with 57014 or 57P03. */
 struct err *gw_users_ask_all(struct gw_user_wait *w, bool *any);
+/* Returns whether it is certain that no other transaction above READ COMMITTED
+ * uses the relations, or has used them and follows the block's snapshot.
+ * Yields.
+ */
+bool gw_users_none_since(
+    struct gw_user_wait *w, const struct gw_snapshot *block);
 /* Waits for the present users, while new ones come and go. Fails with 55P03,
  * 40P01, 57014 or 57P03. */
 struct err *gw_users_await(struct gw_user_wait *w);
@@ -46,7 +58,7 @@ struct err *gw_users_exclude(struct gw_user_wait *w, struct gw_gate **out);
 /* Returns whether the gate keeps out all the users that `w` names. */
 bool gw_gate_covers(const struct gw_gate *g, const struct gw_user_wait *w);
 /* Extends a lasting gate, or with NULL in *g makes one. The relations of `w`
- * have intents (enum gw_intent). Yields; a worker that does not answer gets the
+ * have newcomers. Yields; a worker that does not answer gets the
  * gate with a renewal. */
 void gw_gate_keep(struct gw_gate **g, const struct gw_user_wait *w);
 /* Undoes the extensions since a savepoint of row locks. `g` may be NULL. */

@@ -37,9 +37,7 @@ intent_of(const struct sql_need *n, unsigned of_statement)
 {
 	if (!need_writes(n))
 		return of_statement;
-	/* A cursor cannot be planned again for a new version of its table. */
-	if (!(of_statement & GW_TO_OPEN_CURSOR) &&
-	    gw_implied_mode(n) == CL_ROW_SHARE_MODE)
+	if (gw_implied_mode(n) == CL_ROW_SHARE_MODE)
 		return GW_TO_WRITE | GW_TO_LOCK_ROWS;
 	return GW_TO_WRITE | (of_statement & GW_TO_LOAD);
 }
@@ -102,32 +100,56 @@ unfinished_query(const struct gw_portal *p)
 }
 
 static bool
-still_reads(const struct gw_portal *p, uint32_t oid)
+is_wanted_ev(const void *letter, const struct cl_table *t)
+{
+	return gw_uses_wanted(letter, cl_table_oid(t)) != 0;
+}
+
+static bool
+prunes(const struct gw_portal *p, uint32_t oid, const struct cl_users_get *m)
+{
+	if (p && p->run->owns_inner)
+		p = p->inner;
+	return m && p && p->run->cursor &&
+	       sql_cursor_prunes(p->run->cursor, oid, is_wanted_ev, m);
+}
+
+static bool
+still_reads(
+    const struct gw_portal *p, uint32_t oid, const struct cl_users_get *m)
 {
 	const struct gw_plan *plan = unfinished_query(p);
 
 	for (const struct sql_need *n = plan ? plan->prepared->needs : NULL; n;
 	     n = n->next)
 		if (oid_of_need(plan->catalog, n) == oid)
-			return true;
+			return !prunes(p, oid, m);
 	return false;
 }
 
 static bool
-has_cursor_on(void *arg, uint32_t oid)
+has_cursor_on(void *arg, uint32_t oid, const struct cl_users_get *m)
 {
 	const struct gw_session *s = gw_session_of(arg);
 	struct str name;
 	void *named;
 
 	for (size_t at = 0; map_next(s->portals, &at, &name, &named);)
-		if (still_reads(named, oid))
+		if (still_reads(named, oid, m))
 			return true;
 	for (const struct gw_portal *p = s->nesting.suspended; p;
 	     p = p->run->next_suspended)
-		if (still_reads(p, oid))
+		if (still_reads(p, oid, m))
 			return true;
-	return still_reads(s->unnamed_portal, oid);
+	return still_reads(s->unnamed_portal, oid, m);
+}
+
+static bool
+has_pruned(void *arg, uint32_t oid, const struct cl_users_get *m)
+{
+	const struct gw_portal *p = gw_session_of(arg)->nesting.portal;
+
+	return p && !p->run->outer && prunes(p, oid, m);
 }
 
 static bool
@@ -159,11 +181,24 @@ stores_type(void *arg, uint32_t id)
 	return gw_temp_stores_type(gw_session_of(arg)->temp, id);
 }
 
+/* An empty partition would break serializability, and change the answers that a
+ * program of release 0.5.0 gets. */
+static bool
+needs_siblings(void *arg)
+{
+	const struct gw_session *s = gw_session_of(arg);
+	uint32_t level = gw_settings_derived(s->settings)->compat_level;
+
+	return (level && level < CL_FEATURE_LOCK_RULES) ||
+	       strcmp(gw_setting_get(s->settings, "transaction_isolation"),
+		   "serializable") == 0;
+}
+
 void
 gw_session_uses_open(struct gw_session *s)
 {
-	static const struct gw_uses_ops ops = {
-	    has_cursor_on, can_restart, waits_early, stores_type};
+	static const struct gw_uses_ops ops = {has_cursor_on, has_pruned,
+	    can_restart, waits_early, stores_type, needs_siblings};
 
 	s->relations = gw_pending_view(s->pending)->uses =
 	    gw_uses_open(s->w, s->arena, &s->ops, &ops, s);
@@ -277,16 +312,6 @@ is_outdated(const struct gw_session *s, const struct cl_catalog *c)
 	return cl_catalog_version(c) < gw_catalog_version(s->w->catalog);
 }
 
-static struct err *
-replaced(struct arena *a, const struct cl_object *o)
-{
-	return err_hint(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-			    "the rows of \"%.*s\" were replaced after the "
-			    "transaction read them",
-			    STR_FMT(cl_object_label(o))),
-	    "Retry the transaction.");
-}
-
 struct err *
 gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
     const struct sql_need *needs, bool *outdated)
@@ -305,8 +330,6 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
 
 		if (n->privileges == CL_INSERT)
 			to |= GW_TO_ONLY_INSERT;
-		else if (oid && gw_uses_replaced(s->relations, oid))
-			return replaced(p->arena, cl_relation_by_oid(c, oid));
 		added |= oid && gw_uses_add(s->relations, oid, to);
 	}
 	*outdated = added && is_outdated(s, c);

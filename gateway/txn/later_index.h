@@ -1,4 +1,4 @@
-/* CREATE INDEX waits for the writers that have row locks. Other writers, such
+/* CREATE INDEX waits for the writers that the nodes know. Other writers, such
  * as COPY and inserts into a table without a primary key, may find a new schema
  * version at any time. They can adopt it if it only adds local indexes, whose
  * entries the nodes derive from the rows. */

@@ -78,6 +78,7 @@ gw_lock_only_table(
 	 * rows, as a cursor has. */
 	if (stored->version != t->version && !is_current(s, t) &&
 	    (!s->snapshot || s->snapshot->renewable ||
+		(s->view->uses && gw_uses_can_restart(s->view->uses)) ||
 		!keeps_ancestors(t, s->catalog, now)))
 		return NULL;
 	if (entry && entry->t->version != stored->version) {

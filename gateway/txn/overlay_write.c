@@ -719,7 +719,7 @@ gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
 	    (!old->idle || old->cond == GW_IF_STAMP ||
 		(old->cond == GW_IF_PRESENT && (old->stamp || !c.stamp))))
 		return NULL;
-	if (!for_child)
+	if (!for_child || gw_has_level(os->src.stmt, CL_FEATURE_LOCK_RULES))
 		c.table = gw_lock_only_table(os->src.stmt, os->overlay, t);
 	if (!c.table)
 		TRY(parent_of(&wr, t, &c.table));

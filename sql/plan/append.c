@@ -256,6 +256,8 @@ sql_append_plan(struct sql_exec *x, const struct sql_query *q,
 	p->wants_order = wants_order(x, q);
 	sql_leaves_find(
 	    x, r, mine.items, mine.n, p->wants_order ? q : NULL, &p->leaves);
+	if (q == x->plan->query && q->n_rels == 1 && !x->parent)
+		x->leaves = &p->leaves;
 	own->demand->among_many = p->leaves.n >= PARTITIONS_MANY;
 	p->branches = NEW_N(x->arena, struct sql_branch *, p->leaves.n + 1);
 	if (p->wants_order)

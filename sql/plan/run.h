@@ -52,6 +52,9 @@ struct sql_exec {
 	const struct sql_services *services;
 	uint8_t *traits;         /* traits.c; only in the outermost run */
 	struct sql_meter *meter; /* exec/meter.h; NULL without ANALYZE */
+	/* What pruning has left of the only table of the plan's query; or NULL.
+	 */
+	const struct sql_leaves *leaves;
 	bool exchange_lost; /* so no further one is planned (repartition.h) */
 	/* The catalog of the plan, if the run has adopted another; else NULL.
 	 */

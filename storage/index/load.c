@@ -31,20 +31,30 @@ struct run {
 	uint32_t n;
 };
 
-/* A locked row is probably about to change, so it is left to a transaction that
- * waits for the lock. The writers of an entry table set no guards that a load
- * could break. */
+/* Returns the claims of the next shard whose rows are free. The writers of an
+ * entry table set no guards that a load could break. */
 static struct run
-next_run(struct loading *l)
+next_run(struct loading *l, struct run *locked)
 {
 	struct st_claims *c = l->c;
 	struct run r = {c->sorted[l->next]->slot, &c->sorted[l->next], 0};
+	uint32_t cap = 0;
 
-	for (; l->next < c->n && c->sorted[l->next]->slot == r.slot; l->next++)
-		if (!c->sorted[l->next]->done &&
-		    (c->def->ordered ||
-			!st_rowlocks_blocks(c->node, c->sorted[l->next]->key)))
-			r.of[r.n++] = c->sorted[l->next];
+	*locked = (struct run){.slot = r.slot};
+	for (; l->next < c->n && c->sorted[l->next]->slot == r.slot;
+	     l->next++) {
+		struct st_claim *k = c->sorted[l->next];
+
+		if (k->done)
+			continue;
+		if (c->def->ordered || !st_rowlocks_blocks(c->node, k->key)) {
+			r.of[r.n++] = k;
+			continue;
+		}
+		locked->of = arena_more(c->arena, locked->of, locked->n, &cap,
+		    sizeof(struct st_claim *));
+		locked->of[locked->n++] = k;
+	}
 	return r;
 }
 
@@ -125,13 +135,21 @@ load_run(struct st_claims *c, struct run r)
 		r.of[--r.n]->unanswered = true;
 }
 
+/* A locked row may be changing, and its writer's lock on the entry would refuse
+ * a whole proposal. So locked rows get one of their own. The holder of a mere
+ * row lock may be waiting for the index, and must not delay it. */
 static void
 loader(void *arg)
 {
 	struct loading *l = arg;
 
-	while (l->next < l->c->n)
-		load_run(l->c, next_run(l));
+	while (l->next < l->c->n) {
+		struct run locked;
+
+		load_run(l->c, next_run(l, &locked));
+		if (!mutate("locked_rows_unloaded"))
+			load_run(l->c, locked);
+	}
 	if (--l->fibers == 0)
 		cond_signal(&l->ended);
 }

@@ -168,7 +168,7 @@ exclude_users(struct gw_roles *x)
 
 	for (uint32_t i = 0; i < names->n; i++)
 		if (!gw_roles_named(x, names->items[i].name, &o))
-			gw_users_add(&w, o->id, GW_WRITERS);
+			gw_users_add(&w, o->id, GW_RULE_ALTERS, GW_WRITERS);
 	TRY(gw_role_exclude_users(&w, &state->gate, &reopened));
 	if (reopened)
 		state->empty_scans = map_new(x->arena);

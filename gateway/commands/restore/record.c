@@ -67,7 +67,7 @@ commit(struct gw_portal *p, struct arena *a, struct gw_overlay *o)
 	bool open;
 
 	gw_pending_enter(s->pending, p->env.database, o, NULL);
-	e = gw_pending_prepare(s, a);
+	e = gw_pending_prepare(s, a, NULL);
 	gw_pending_enter(s->pending, p->env.database, block, reads);
 	TRY(e);
 	do {

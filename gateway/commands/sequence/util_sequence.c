@@ -183,7 +183,8 @@ await_draws(struct gw_portal *p, const struct cl_sequence *q, bool restart,
 
 	if (gw_pending_awaits_users(&p->stmt)) {
 		if (!mutate("sequence_users_ignored"))
-			gw_users_add(&w, q->oid ? q->oid : q->id, GW_WRITERS);
+			gw_users_add(&w, q->oid ? q->oid : q->id,
+			    GW_RULE_ALTERS, GW_WRITERS);
 		w.until_us = gw_pending_wait_limit(&p->stmt);
 		return gw_users_exclude(&w, gate);
 	}

@@ -693,6 +693,8 @@ gw_rewrite_create(
 		? cl_table_generation(t)
 		: 0;
 	r->id = t->id = o.id = cl_ddl_ids_in(ch->ddl, old->id, GW_TABLE_IDS);
+	if (gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES))
+		t->generation = cl_table_generation(t);
 	t->oid = t->row_type = 0;
 	t->pkey_name = STR_NONE;
 	if (r->drops_key)

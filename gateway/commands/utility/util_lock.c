@@ -12,6 +12,7 @@
 #include "gateway/worker/access.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/bind/stored.h"
 
 /* After a wait this long, another gateway may have changed the catalog. */
@@ -185,8 +186,9 @@ lock_once(
 			TRY(add_view_targets(p, &t, &t.items[i]->u.view));
 	}
 	r = (struct gw_lock_request){&p->stmt, p->arena, t.items, t.n,
-	    (enum cl_table_mode)l->mode, lock_targets, p};
-	return l->nowait ? lock_targets(&r) : gw_lock_among_users(&r);
+	    (enum cl_table_mode)l->mode, lock_targets, p, l->nowait,
+	    l->nowait && sql_session_is_for_11(p->arena, &p->env)};
+	return gw_lock_among_users(&r);
 }
 
 static void

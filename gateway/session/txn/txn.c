@@ -574,7 +574,7 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	TRY(gw_locked_read_validate(
 	    &p->stmt, a, gw_overlay_bytes(s->overlay) > 0));
 	TRY(gw_capture_check(&p->stmt, a, s->overlay));
-	TRY(gw_pending_prepare(&p->stmt, a));
+	TRY(gw_pending_prepare(&p->stmt, a, s->snapshot));
 	TRY(gw_txn_xid_prepare(s, a));
 	if (reads)
 		gw_reads_set_snapshot(reads, s->snapshot);
@@ -1027,6 +1027,8 @@ finish(
 		k.pins = s->pins ? gw_pins_copy(p->arena, s->pins) : NULL;
 		chained_properties(s, p->arena, &k);
 	}
+	if (!outcome_is_known(e))
+		gw_uses_doubt_commit(s->relations);
 	gw_txn_xid_end(s, p, commit && !e);
 	end_block(s, p, commit && !e);
 	gw_notify_end(s, commit && !e, e);

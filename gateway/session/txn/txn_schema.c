@@ -114,8 +114,8 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone)
 		return manner_of_commands(stmt->u.alter_table.cmds,
 		    stmt->u.alter_table.n_cmds, alone);
 	case SQL_STMT_CREATE_INDEX:
-		concurrently = stmt->u.create_index->concurrently;
-		break;
+		return stmt->u.create_index->concurrently ? GW_DDL_CONCURRENT
+							  : GW_DDL_SHARED;
 	case SQL_STMT_DROP:
 		concurrently = stmt->u.drop.concurrently;
 		break;

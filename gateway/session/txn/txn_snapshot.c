@@ -1,4 +1,5 @@
 #include "gateway/session/txn/txn_snapshot.h"
+#include "gateway/relay/relay.h"
 
 #include "cluster/hierarchy.h"
 #include "gateway/lock/tablelock.h"
@@ -177,9 +178,12 @@ static struct err *
 begin_block(struct gw_session *s, struct gw_portal *p)
 {
 	struct gw_snapshot *snap = gw_snapshot_new(s->txn_arena, s->w);
-	struct err *e = gw_snapshot_take(snap, &p->stmt, p->arena, 0);
 	struct cl_catalog *catalog;
+	struct err *e;
 
+	if (s->w->relay)
+		snap->roster = gw_relay_roster_number(s->w->relay);
+	e = gw_snapshot_take(snap, &p->stmt, p->arena, 0);
 	if (e) {
 		gw_snapshot_unref(snap);
 		return e;

@@ -1,0 +1,41 @@
+/* Turns the table in rules.def into the bits that a letter to the workers has
+ * for one relation. Nothing here yields or has state. */
+#ifndef GATEWAY_LOCK_RULES_H
+#define GATEWAY_LOCK_RULES_H
+
+#include "cluster/locks.h"
+#include "gateway/lock/use_bits.h"
+
+enum gw_rule {
+#define RULE(kind, ...) GW_RULE_##kind,
+#include "gateway/lock/rules.def"
+#undef RULE
+	GW_RULES
+};
+
+/* The users of a rule. They are awaited at different times, or found under
+ * different relations. */
+enum gw_party {
+	GW_READERS,
+	GW_WRITERS,
+	/* Under an ancestor of the relation: those that may yet read it. */
+	GW_READERS_ABOVE,
+	/* Under an ancestor or a foreign key's partner: running statements. */
+	GW_WRITERS_NEARBY,
+	/* These three are for LOCK TABLE, whose barriers find all others. */
+	GW_PAST_READERS,
+	GW_UNBARRED_USERS,
+	GW_CONFLICTING_USERS, /* in PostgreSQL */
+	/* These three give the intents (enum gw_intent) of a lasting gate. */
+	GW_NEWCOMERS,
+	GW_NEWCOMERS_ABOVE,
+	GW_UNLOCKED_INSERTERS
+};
+
+/* Returns the uses (enum gw_use) of the party that the rule waits for, with its
+ * effects; or 0. All workers understand them at that feature level. */
+unsigned gw_rule_bits(enum gw_rule rule, enum gw_party party, uint32_t level);
+/* The mode is SHARE or above. */
+enum gw_rule gw_rule_of_lock(enum cl_table_mode mode);
+
+#endif

@@ -227,8 +227,7 @@ def a_locking_query_that_has_sent_rows_goes_on_in_the_next_partition():
 def a_later_change_that_needs_the_rows_waits_for_their_locks():
     owner, locker = fresh(), Session()
     lock = "begin; select id from t where id = 1 for update"
-    for change in ("create unique index on t (v)", "alter table t alter v type bigint",
-                   "truncate t", "drop table t"):
+    for change in "alter table t alter v type bigint", "truncate t", "drop table t":
         owner.run("begin;" + TRIGGER)
         equal(locker.run(lock), [(1,)])
         result = owner.blocked(change, by=locker)
@@ -370,33 +369,42 @@ def only_a_reader_that_may_write_waits_for_an_uncommitted_truncate():
 
 @claim
 def a_reader_passes_an_idle_truncate_and_never_sees_its_rows_vanish():
-    owner = fresh()
-    owner.run("begin; truncate t")
-    reader = Session("begin; " + COUNT)
-    deleted = reader.blocked("delete from t where v = 1; " + COUNT, by=owner)
-    equal((owner.run("commit"), deleted.result()), ("40P01", [(2999,)]))
+    for name, truncated, left in ("t", "t", 2999), ("tree", "leaf1", 1):
+        owner = fresh()
+        owner.run("begin; truncate " + truncated)
+        reader = Session("begin; table " + name)
+        deleted = reader.blocked(f"delete from {name} where {name}::text ~ '^.1[,)]';"
+                                 f"select count(*) from {name}", by=owner)
+        equal((owner.run("commit"), deleted.result()), ("40P01", [(left,)]))
 
 
+TRUNCATIONS = ("other", "truncate other"), ("tree", "truncate leaf1")
 REPLACEMENTS = (
-    ("other", "truncate other"),
     ("other", "drop table other cascade; create table other ()"),
     ("other", "alter table other rename to old; create table other ()"),
-    ("tree", "truncate leaf1"), ("tree", "drop table leaf1"))
+    ("tree", "drop table leaf1"))
 
 
 @claim
-def an_idle_change_commits_if_the_waiting_reader_needs_no_lost_rows():
-    for name, change in REPLACEMENTS:
+def an_idle_truncate_commits_if_the_waiting_reader_needs_no_lost_rows():
+    for name, change in TRUNCATIONS:
         owner = fresh()
         owner.run("begin; alter table log add m int;" + change)
         user = Session("begin; table " + name)
         written = user.blocked("insert into log values (1)", owner)
         equal((change, owner.run("commit"), written.result(), user.run("commit")),
               (change, None, None, None))
-    owner = fresh()
-    owner.run("begin; truncate leaf1")
-    deleted = Session("begin; table tree").blocked("delete from tree", owner)
-    equal((owner.run("commit"), deleted.result()), ("40P01", None))
+
+
+@claim
+def a_reader_that_passes_an_idle_replacement_goes_on_with_the_new_table():
+    for name, change in REPLACEMENTS:
+        owner = fresh()
+        owner.run("begin; alter table log add m int;" + change)
+        user = Session("begin; table " + name)
+        written = user.blocked(f"insert into log values (1); table {name}", owner)
+        equal((change, owner.run("commit"), written.result(), user.run("commit")),
+              (change, None, owner.run("table " + name), None))
 
 
 @claim
@@ -427,7 +435,7 @@ def a_wait_or_error_that_level_10_lacks_names_the_setting():
 def a_change_yields_to_a_waiting_reader_that_would_lose_its_rows():
     owner, user = fresh(), Session()
     cursor = "declare c cursor for select id, random() from t; select"
-    for query, change in [("table " + name, sql) for name, sql in REPLACEMENTS] + [
+    for query, change in [("table " + name, sql) for name, sql in TRUNCATIONS] + [
             (cursor, "alter table t alter v type bigint")]:
         owner.run("begin; alter table log add m int")
         rows = user.run("begin;" + query)
@@ -438,8 +446,8 @@ def a_change_yields_to_a_waiting_reader_that_would_lose_its_rows():
 
 
 @claim
-def a_reader_beyond_its_timeout_fails_rather_than_read_other_rows():
-    for name, change in REPLACEMENTS:
+def a_reader_beyond_its_timeout_fails_rather_than_read_a_truncated_table():
+    for name, change in TRUNCATIONS:
         owner = fresh()
         owner.run("begin; alter table log add m int;" + change)
         with at_work(owner):
@@ -447,6 +455,73 @@ def a_reader_beyond_its_timeout_fails_rather_than_read_other_rows():
         written = user.blocked("reset lock_timeout; insert into log values (1)", owner)
         equal((change, owner.run("commit"), written.result(), user.run(COUNT),
                user.run("table " + name)), (change, None, None, [(3000,)], "40001"))
+
+
+@claim
+def truncate_passes_the_users_of_other_partitions():
+    pruned = "select * from tree where k = 1"
+    begin = "begin isolation level repeatable read;"
+    owner, user = fresh(), Session(begin + pruned)
+    equal(owner.run("truncate leaf2; insert into leaf2 values (2)"), None)
+    equal([user.run(sql) for sql in ("table tree", "table leaf2", "commit")],
+          [[(1,)], [], None])
+    for strict in ("begin isolation level serializable read only;",
+                   begin + "set local skaidb.compatibility_level = 11;"):
+        user.run(strict + pruned)
+        result = owner.blocked("truncate leaf2; insert into leaf2 values (2)", by=user)
+        equal((user.run("table leaf2"), user.run("commit"), result.result()),
+              ([(2,)], None, None))
+    owner, user = fresh(), Session("begin; declare c cursor for " + pruned)
+    equal((owner.run("truncate leaf2"), user.run("fetch all c")), (None, [(1,)]))
+    user.run(f"commit; begin; declare c cursor for {pruned} union all table tree")
+    result = owner.blocked("truncate leaf2", by=user)
+    equal((user.run("commit"), result.result()), (None, None))
+    pause = Session("select pg_advisory_lock(1)")
+    running = user.blocked(pruned + " and pg_advisory_xact_lock(k) is null", by=pause)
+    equal(owner.run("truncate leaf2"), None)
+    pause.run("select pg_advisory_unlock(1)")
+    equal(running.result(), [])
+
+
+@claim
+def a_snapshot_keeps_a_rewrite_of_another_partition_waiting():
+    owner = fresh()
+    user = Session("begin isolation level repeatable read;"
+                   "select from tree where k = 1")
+    result = owner.blocked("begin; update leaf2 set k = 2;"
+                           "alter table leaf2 add primary key (k); commit", by=user)
+    equal((user.run("table leaf2"), user.run("commit"), result.result()),
+          ([(2,)], None, None))
+
+
+@claim
+def an_index_passes_the_writers_of_a_child():
+    owner = fresh()
+    owner.run("create unique index on t (v);"
+              "create table child (id int references t, v int references t (v))")
+    for unique in "", "unique":
+        user = Session("begin; insert into child values (1, 2)")
+        equal(owner.run(f"begin; create {unique} index on t (spare, id)"), None)
+        equal(Session().run("insert into child values (3, 3)"), None)
+        equal((user.run("insert into child values (4, 4)"), owner.run("commit")),
+              (None, None))
+        deleted = owner.blocked("delete from t where id = 2", by=user)
+        equal((user.run("commit"), deleted.result()), (None, "23503"))
+        owner.run("truncate child")
+
+
+@claim
+def nowait_is_refused_beside_users_that_no_node_knows():
+    owner, user = fresh(), Session()
+    for use, mode in ((COUNT, "access exclusive"),
+                      ("delete from t where id = 0", "share"),
+                      ("select from t where id = 0 for share", "exclusive")):
+        user.cur.execute("begin;" + use)
+        lock = f"lock t in {mode} mode nowait"
+        equal((use, owner.run("begin;" + lock)), (use, "55P03"))
+        equal(owner.run("rollback; begin; set local skaidb.compatibility_level = 11;"
+                        + lock + "; commit"), None)
+        equal((user.run("commit"), owner.run(f"begin; {lock}; commit")), (None, None))
 
 
 @claim
@@ -782,6 +857,16 @@ def a_serializable_truncate_or_drop_validates_its_reads():
         Session(begin + "insert into log select id from other; commit")
         equal((owner.run(change), owner.run("commit")), (None, "40001"))
         equal(owner.run(begin + "table log; table other;" + change + "; commit"), None)
+
+
+@claim
+def a_serializable_truncate_commits_if_no_rival_has_used_its_table():
+    for change in "truncate other", "drop table other cascade":
+        owner, rival, begin = fresh(), Session(), "begin isolation level serializable;"
+        rival.run(begin + "table other; commit")
+        owner.run(begin + "table log")
+        rival.run(begin + "insert into log values (1); commit")
+        equal((owner.run(change), owner.run("commit")), (None, None))
 
 
 @claim

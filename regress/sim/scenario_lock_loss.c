@@ -36,7 +36,7 @@ holder(struct script *s, const char *sql)
 	struct script_session *x = script_session(s);
 
 	x->client.by_gateway = 1;
-	x->may_deadlock = true;
+	x->expected = ERRCODE_DEADLOCK_DETECTED;
 	script_run(s, x, sql);
 	return x;
 }
@@ -191,7 +191,7 @@ resent_commit(struct script *s)
 	const char *next = pick(s, 2) ? "UPDATE one SET v = v + 1"
 				      : "SELECT pg_advisory_xact_lock(1)";
 
-	y->may_deadlock = true;
+	y->expected = ERRCODE_DEADLOCK_DETECTED;
 	script_run(s, x, next);
 	s->held.when = is_first_commit;
 	script_send(s, x, "COMMIT");
@@ -288,7 +288,7 @@ leftover_lock(struct script *s)
 			      *y = script_session(s);
 
 	client_sleep(s->client, 20 * SCRIPT_MS);
-	y->may_deadlock = true;
+	y->expected = ERRCODE_DEADLOCK_DETECTED;
 	script_run(s, y, "BEGIN; UPDATE fast SET v = 1");
 	s->held.when = is_first_unlock;
 	script_send(s, x, "ROLLBACK");

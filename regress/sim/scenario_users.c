@@ -1,5 +1,5 @@
 /* Scripts (script.h) in which the first gateway changes a table that sessions
- * of the second one use. No user may get an error. */
+ * of the second one use. No user may get an error that PostgreSQL lacks. */
 #include "cluster/msg.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
@@ -16,6 +16,20 @@ expect_busy(
 	if (!s->abandoned && x->busy != busy)
 		run_fail(s->client->run, "%s: \"%s\" %s", s->name, x->sql,
 		    busy ? "did not wait" : "still waits");
+}
+
+static void
+expect_error(struct script *s, struct script_session *x, const char *sql,
+    const char *sqlstate)
+{
+	bool abandoned = s->abandoned;
+
+	x->expected = sqlstate;
+	script_send(s, x, sql);
+	if (script_await(s, x))
+		run_fail(
+		    s->client->run, "%s: \"%s\" did not fail", s->name, sql);
+	s->abandoned = abandoned || strcmp(x->result.sqlstate, sqlstate) != 0;
 }
 
 static void
@@ -91,18 +105,18 @@ inserter_after_idle_reload(struct script *s)
 	script_run(s, owner, "DELETE FROM one WHERE k = 2");
 }
 
+/* The cursor cannot store its rows, so the change has to fail. */
 static void
-reader_before_reload(struct script *s)
+cursor_before_reload(struct script *s)
 {
 	struct script_session *owner = script_at_first_gateway(s);
 	struct script_session *user = script_session(s);
 
 	script_run(s, owner, "BEGIN; ALTER TABLE one ALTER v SET DEFAULT 1");
-	script_run(s, user, "BEGIN; " COUNT);
-	script_send(s, user, "UPDATE one SET v = 2; " COUNT "; COMMIT");
-	script_run(s, owner,
-	    "DO 'BEGIN " RELOAD "; "
-	    "EXCEPTION WHEN deadlock_detected THEN END'; COMMIT");
+	script_run(
+	    s, user, "BEGIN; DECLARE c CURSOR FOR SELECT random() FROM one");
+	script_send(s, user, "UPDATE one SET v = 2; FETCH ALL c; COMMIT");
+	expect_error(s, owner, RELOAD "; COMMIT", ERRCODE_DEADLOCK_DETECTED);
 	script_await(s, user);
 }
 
@@ -113,13 +127,16 @@ reader_beside_queued_lock(struct script *s)
 	struct script_session *holder = script_session(s);
 	struct script_session *reader = script_session(s);
 
+	script_run(s, holder, "UPDATE one SET v = 5");
 	script_run(s, holder, "BEGIN; LOCK one IN ACCESS SHARE MODE");
 	script_send(s, owner, "BEGIN; LOCK one; " RELOAD "; COMMIT");
 	expect_busy(s, owner, 1000, true);
 	script_run(s, reader, "BEGIN; " COUNT);
 	script_run(s, holder, "COMMIT");
 	expect_busy(s, owner, 1000, true);
-	script_run(s, reader, COUNT "; COMMIT");
+	script_expect(s, script_run(s, reader, "SELECT v FROM one"), "5",
+	    "the reader precedes the lock");
+	script_run(s, reader, "COMMIT");
 	script_await(s, owner);
 }
 
@@ -304,19 +321,92 @@ locker_before_rewrite(struct script *s)
 	script_run(s, owner, "ROLLBACK");
 }
 
+/* The locker waits for the hold, so the backfill must not wait for its row. */
+static void
+unique_index_beside_locker(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *user = script_session(s);
+
+	script_run(s, owner, "BEGIN; " ADD_KEY " NOT VALID");
+	script_run(s, user, LOCK_ROW(1));
+	script_send(s, user, "UPDATE one SET v = 1; COMMIT");
+	script_run(s, owner, "CREATE UNIQUE INDEX u ON one (v); COMMIT");
+	script_await(s, user);
+	script_expect(s, script_run(s, owner, "SELECT k FROM one WHERE v = 1"),
+	    "1", "the writer maintains the new index");
+	script_run(s, owner, "DROP INDEX u; " DROP_KEY);
+}
+
+static void
+snapshot_beside_locker(struct script *s)
+{
+	struct script_session *reader = script_session(s);
+
+	script_run(s, reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; " COUNT);
+	script_run(s, NULL, LOCK_ROW(1) "; UPDATE fast SET v = 1; COMMIT");
+	script_run(s, reader, "UPDATE one SET v = 1; COMMIT");
+}
+
+/* ---- errors that PostgreSQL has too ---- */
+
+static void
+nowait_beside_reader(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *reader = script_session(s);
+
+	script_run(s, reader, "BEGIN; " COUNT);
+	expect_error(
+	    s, owner, "BEGIN; LOCK one NOWAIT", ERRCODE_LOCK_NOT_AVAILABLE);
+	script_run(s, reader, "COMMIT");
+	script_run(s, owner, "ROLLBACK; BEGIN; LOCK one NOWAIT; COMMIT");
+}
+
+#define SERIALIZABLE "BEGIN ISOLATION LEVEL SERIALIZABLE; "
+
+/* The rival reads the table that is then truncated only in the second round.
+ * In the third, its gateway is gone by then, together with its record. */
+static void
+truncate_after_read(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *rival = script_session(s);
+
+	script_run(s, rival,
+	    "DROP TABLE IF EXISTS old CASCADE; "
+	    "CREATE TABLE old (k int)");
+	script_run(s, owner, SERIALIZABLE COUNT);
+	script_run(s, rival, SERIALIZABLE "UPDATE one SET v = 1; COMMIT");
+	script_run(s, owner, "TRUNCATE old; COMMIT");
+	for (int gone = 0; gone < 2; gone++) {
+		script_run(s, owner, SERIALIZABLE "TABLE one");
+		script_run(s, rival,
+		    SERIALIZABLE "TABLE old; UPDATE one SET v = v + 1; COMMIT");
+		script_isolate(s, gone);
+		script_run(s, owner, "TRUNCATE old");
+		expect_error(s, owner, "COMMIT", ERRCODE_SERIALIZATION_FAILURE);
+	}
+	script_isolate(s, false);
+}
+
 static void
 work(struct client *c)
 {
 	static const struct named_script all[] = {NAMED_SCRIPT(long_reader),
 	    NAMED_SCRIPT(late_users), NAMED_SCRIPT(readers_of_reload),
 	    NAMED_SCRIPT(inserter_after_idle_reload),
-	    NAMED_SCRIPT(reader_before_reload),
+	    NAMED_SCRIPT(cursor_before_reload),
 	    NAMED_SCRIPT(reader_beside_queued_lock),
 	    NAMED_SCRIPT(writer_at_gate), NAMED_SCRIPT(abandoned_gate),
 	    NAMED_SCRIPT(overlapping_readers), NAMED_SCRIPT(lockers_beside_key),
 	    NAMED_SCRIPT(written_lock_before_key),
 	    NAMED_SCRIPT(locker_before_rewrite),
-	    NAMED_SCRIPT(writer_of_replaced_view)};
+	    NAMED_SCRIPT(unique_index_beside_locker),
+	    NAMED_SCRIPT(snapshot_beside_locker),
+	    NAMED_SCRIPT(nowait_beside_reader),
+	    NAMED_SCRIPT(writer_of_replaced_view),
+	    NAMED_SCRIPT(truncate_after_read)};
 
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++)
 		script_insist(c, all[i].name, all[i].play, 1);

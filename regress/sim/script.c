@@ -233,7 +233,7 @@ send_fiber(void *arg)
 	uint64_t started;
 
 	if (client_query(&x->client, &x->result, &started, "%s", x->sql) &&
-	    !(x->may_deadlock && strcmp(x->result.sqlstate, "40P01") == 0))
+	    !(x->expected && strcmp(x->result.sqlstate, x->expected) == 0))
 		client_expect_fair(&x->client, &x->result);
 	x->busy = false;
 }

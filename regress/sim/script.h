@@ -28,7 +28,7 @@ struct script_session {
 	const char *sql;
 	struct sim_pg_result result;
 	bool busy;
-	bool may_deadlock; /* 40P01 is a fair error */
+	const char *expected; /* an SQLSTATE that is a fair error; or NULL */
 };
 
 struct script_frame {

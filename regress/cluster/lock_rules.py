@@ -1,0 +1,164 @@
+#!/usr/bin/python3
+"""Runs every cell of gateway/lock/rules.def with two sessions on two gateways, and on
+PostgreSQL; and the manual's examples of locks. --table prints the manual's table."""
+import concurrent.futures
+import re
+import sys
+from pathlib import Path
+
+import psycopg2
+from lib import Cluster, main
+from claims import check, claim, equal, wait_for
+from manual_lib import blocks, page_text
+from replication_lib import Postgres
+
+TOP = Path(__file__).resolve().parents[2]
+SCHEMA = """
+    drop schema public cascade; create schema public;
+    create table t (id int primary key, n int); create index t_n on t (n);
+    insert into t values (1, 1), (2, 2); create view seen as table t;
+    create table tree (id int primary key, n int) partition by list (id);
+    create table leaf partition of tree for values in (1);
+    create table rest partition of tree default;
+    insert into tree table t"""
+# By column of the rules: the manual's heading, and what the open transaction does.
+USERS = (
+    ("has read", "begin; table {}"),
+    ("has read above READ COMMITTED",
+     "begin isolation level repeatable read; table {}"),
+    ("is reading", "begin; declare c cursor for table {}; fetch c"),
+    ("has locked rows", "begin; select from {} for update"),
+    ("has written", "begin; update {} set n = id"),
+)
+# By rule: the relation, and statements of that kind.
+CHANGES = {
+    "CONSTRAINS": ("t", "create index on t (n, id)", "create unique index on t (n)",
+                   "alter table t add foreign key (n) references t"),
+    "ALTERS": ("t", "alter table t add m int"),
+    "REDIRECTS_VIEW": ("seen", "create or replace view seen as table tree"),
+    "DROPS_INDEX": ("t", "drop index t_n"),
+    "NARROWS_DEFAULT": ("tree",
+                        "create table more partition of tree for values in (3)"),
+    "LOSES_CHILD": ("tree", "alter table tree detach partition leaf"),
+    "MOVES_ROWS": ("t", "vacuum full t"),
+    "REMOVES_COLUMN": ("tree", "alter table tree drop n"),
+    "REMOVES_NAME": ("t", "alter table t rename to old"),
+    "EMPTIES": ("t", "truncate t"),
+    "REMOVES_ROWS": ("t", "drop table t cascade"),
+    **{"LOCKS_" + mode.replace(" ", "_"): ("t", f"begin; lock t in {mode} mode; commit")
+       for mode in ("SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE")},
+}
+WORDS = {"WAIT": "waits", "PASS": "passes", "LESS": "passes *", "MORE": "waits *"}
+pool = concurrent.futures.ThreadPoolExecutor(2)
+
+
+def rules():
+    """Yields the kind, the cells and the text of each rule that the manual lists."""
+    source = (TOP / "gateway/lock/rules.def").read_text("utf-8")
+    for fields, text in re.findall(r'^RULE\(([^"]*)"([^"]*)"\)', source, re.M):
+        kind, *cells = (field.strip() for field in fields.split(","))
+        if text:
+            yield kind, cells[:len(USERS)], text
+
+
+def table():
+    rows = [["statement", *(heading for heading, _ in USERS)]]
+    rows += [[text, *(WORDS[cell] for cell in cells)] for _, cells, text in rules()]
+    lines = ["| " + " | ".join(row) + " |" for row in rows]
+    return "\n".join([lines[0], "|---" * len(rows[0]) + "|", *lines[1:]])
+
+
+def answer(cursor, sql):
+    """The rows or the error, as the manual shows them."""
+    try:
+        cursor.execute(sql)
+    except psycopg2.Error as error:
+        return "ERROR " + error.pgcode
+    return ", ".join(str(row[0]) for row in cursor) if cursor.description else ""
+
+
+def start(cursor, sql, other):
+    """Returns the future answer once it is there, or the other session blocks it."""
+    pid = cursor.connection.get_backend_pid()
+    blocks_it = f"select pg_backend_pid() = any (pg_blocking_pids({pid}))"
+    done = pool.submit(answer, cursor, sql)
+    wait_for(lambda: done.done() or answer(other, blocks_it) == "True", 30, sql)
+    return done
+
+
+def waits(owner, user, use, change):
+    """Returns whether the change waits for the use. Neither may fail."""
+    owner.execute(SCHEMA)
+    user.execute(use)
+    done = start(owner, change, user)
+    waited = not done.done()
+    equal((answer(user, "commit"), done.result()), ("", ""), change)
+    return waited
+
+
+def run_examples(a, b):
+    sessions, waiting = {"A": a.cursor(), "B": b.cursor()}, None
+    text = "".join(text for language, text in blocks("locks") if language == "sessions")
+    steps = re.findall(r"^([AB]): (.*)\n(?:-- (.*)\n)?", text, re.M)
+    check(len(steps) > 5, "the examples are gone")
+    for name, sql, shown in steps:
+        if shown == "waits":
+            waiting = start(sessions[name], sql, sessions["B" if name == "A" else "A"])
+            check(not waiting.done(), sql, "did not wait")
+        elif re.match("[AB]:", shown):
+            equal((answer(sessions[name], sql), waiting.result(30)),
+                  ("", shown[2:].strip()), sql)
+        else:
+            equal(answer(sessions[name], sql), shown, sql)
+
+
+def run_cells(owner, user, waiting):
+    wrong = []
+    for kind, cells, _ in rules():
+        relation, *changes = CHANGES[kind]
+        for cell, (heading, use) in zip(cells, USERS):
+            wrong += [(change, heading, cell) for change in changes
+                      if waits(owner.cursor(), user.cursor(), use.format(relation),
+                               change) != (cell in waiting)]
+    equal(wrong, [])
+
+
+@claim
+def skaidb_waits_as_the_rules_say():
+    with Cluster(nodes=1, gateways=2) as cluster:
+        run_examples(cluster.connect(0), cluster.connect(1))
+        run_cells(cluster.connect(0), cluster.connect(1), ("WAIT", "MORE"))
+
+
+@claim
+def postgresql_differs_only_in_the_marked_cells():
+    with Postgres("fsync = off") as server:
+        run_examples(server.connect(), server.connect())
+        run_cells(server.connect(), server.connect(), ("WAIT", "LESS"))
+
+
+@claim
+def the_retry_loop_applies_a_transaction_once():
+    """The last fault ends the connection after the commit."""
+    die = "select pg_terminate_backend(pg_backend_pid()), pg_sleep(30)"
+    faults = ["do 'begin raise serialization_failure; end'", die, "commit;" + die]
+    names = {}
+    exec(dict(blocks("transactions"))["python"], names)
+    with Cluster(nodes=1, gateways=1) as cluster:
+        cluster.query("create table t (n int)")
+        names["transact"](
+            lambda: psycopg2.connect(f"postgres://postgres@127.0.0.1:{cluster.port}"),
+            lambda cursor: cursor.execute("insert into t values (1);" + faults.pop(0)))
+        equal((faults, cluster.query("table t")), ([], [(1,)]))
+
+
+@claim
+def the_manual_has_the_table():
+    check(table() in page_text("locks"),
+          "replace it by the output of regress/cluster/lock_rules.py --table")
+
+
+if sys.argv[1:] == ["--table"]:
+    print(table())
+else:
+    main()

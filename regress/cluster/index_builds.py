@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Index builds that are cancelled, dropped, shared or abandoned. The lock on a row
-with a duplicate keeps each unique backfill from finishing."""
+"""Index builds that are cancelled, dropped, shared or abandoned. A row lock
+keeps each unique backfill from finishing until the test releases it."""
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
 from sessions import Later
@@ -26,7 +26,7 @@ def state(index):
 def held_build(table, values="(1, 1), (2, 2)", ddl_wait="0"):
     """Returns the session that holds the lock, and the waiting statement."""
     cluster.query("create table %s (id int primary key, u int)" % table)
-    cluster.query("insert into %s values %s, (9, 1)" % (table, values))
+    cluster.query("insert into %s values %s" % (table, values))
     holder = cluster.connect()
     holder.cursor().execute("begin; select * from %s for update" % table)
     builder = cluster.connect(1)
@@ -34,10 +34,6 @@ def held_build(table, values="(1, 1), (2, 2)", ddl_wait="0"):
     build = Later(builder, "create unique index %s_u on %s (u)" % (table, table))
     wait_for(lambda: state(table + "_u") == "building", 30, "the build begins")
     return holder, build
-
-
-def release(holder, table):
-    holder.cursor().execute("delete from %s where id = 9; commit" % table)
 
 
 @claim
@@ -84,7 +80,7 @@ def a_name_is_reported_as_taken_once_its_index_is_enforced():
     second = Later(cluster.connect(),
                    "create unique index if not exists shared_u on shared (u)")
     check(second.waits(), "IF NOT EXISTS did not wait for the build")
-    release(holder, "shared")
+    holder.close()
     equal((second.end(), build.end()), (None, None))
     equal(state("shared_u"), "public")
 
@@ -106,7 +102,7 @@ def a_build_outlives_its_gateway():
     holder, build = held_build("orphan")
     cluster.gateways[1].kill()
     build.end()
-    release(holder, "orphan")
+    holder.close()
     wait_for(lambda: state("orphan_u") == "public", 20, "the build ends")
     cluster.gateways[1].start()
 

@@ -32,7 +32,8 @@ USERS = (
 )
 # By rule: the relation, and statements of that kind.
 CHANGES = {
-    "CONSTRAINS": ("t", "create index on t (n, id)", "create unique index on t (n)",
+    "CONSTRAINS": ("t", "create index on t (n, id)",
+                   "begin; create unique index on t (n); commit",
                    "alter table t add foreign key (n) references t"),
     "ALTERS": ("t", "alter table t add m int"),
     "REDIRECTS_VIEW": ("seen", "create or replace view seen as table tree"),

@@ -167,12 +167,10 @@ def a_locked_row_is_not_read_again():
 
 @claim
 def an_update_leaves_its_entry_to_a_unique_backfill():
-    """A batch ends before a duplicate, and a taken value needs its row's lock. So the
-    locked row 1 stops the backfill. The negative rows keep it from loading 3 to 5."""
+    """A batch ends before a duplicate, so the locked first row stops the backfill."""
     cluster.query("""
         create table tag (id int primary key, u int, n int default 0);
-        insert into tag values (-5, 5), (-4, 4), (-3, 3), (0, 1), (1, 1), (2, 1),
-            (3, 3), (4, 4), (5, 5), (6, 6)""")
+        insert into tag values (1, 1), (2, 1), (3, 3), (4, 4), (5, 5)""")
     holder, builder, c = (cluster.connect() for _ in range(3))
     cur = c.cursor()
     holder.cursor().execute("begin; select from tag where id = 1 for update")
@@ -192,8 +190,6 @@ def an_update_leaves_its_entry_to_a_unique_backfill():
             cur.execute(update)
         return has_entry(u)
 
-    wait_for(lambda: has_entry(6), 30, "the free values are loaded")
-    cur.execute("delete from tag where id < 0")
     by_leader = "update tag set n = n + 1 where id = %d"
     by_gateway = "update tag set n = n + 1, u = u where id = %d"
     costs(1, 1, by_leader % 5)

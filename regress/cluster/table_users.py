@@ -511,6 +511,18 @@ def an_index_passes_the_writers_of_a_child():
 
 
 @claim
+def a_unique_index_in_a_block_passes_a_locker_that_waits_for_the_block():
+    for column, error in ("v", None), ("coalesce(spare, 0)", "23505"):
+        owner, locker = fresh(), Session()
+        owner.run("begin;" + FOREIGN_KEY)
+        locker.run("begin; select from t for update")
+        written = locker.blocked("update t set v = -v where id = 1", by=owner)
+        equal(owner.run(f"create unique index on t ({column})"), error)
+        equal((owner.run("commit"), written.result(), locker.run("commit")),
+              (None,) * 3)
+
+
+@claim
 def nowait_is_refused_beside_users_that_no_node_knows():
     owner, user = fresh(), Session()
     for use, mode in ((COUNT, "access exclusive"),

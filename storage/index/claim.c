@@ -261,6 +261,8 @@ st_claim_all(struct st_claims *c)
 		take_left(&x, most);
 		if (!x.n)
 			return ST_CLAIMED;
+		if (x.of[0]->taken && st_claims_pass_locks(c))
+			return confirm(c, x.of[0]);
 		c->locked = true;
 		outcome = ask(&x, &out);
 		if (outcome == CL_APPLIED) {

@@ -6,6 +6,7 @@
  * has that key locked. So it is enough that each key is vacant as of the read
  * (CL_COND_VACANT). That also makes a late or repeated proposal harmless. */
 #include "base/mutate.h"
+#include "cluster/pending.h"
 #include "storage/index/unique_int.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/propose.h"
@@ -31,30 +32,21 @@ struct run {
 	uint32_t n;
 };
 
-/* Returns the claims of the next shard whose rows are free. The writers of an
- * entry table set no guards that a load could break. */
+/* A locked row is probably about to change, so it is left to a transaction that
+ * waits for the lock. The writers of an entry table set no guards that a load
+ * could break. */
 static struct run
-next_run(struct loading *l, struct run *locked)
+next_run(struct loading *l)
 {
 	struct st_claims *c = l->c;
 	struct run r = {c->sorted[l->next]->slot, &c->sorted[l->next], 0};
-	uint32_t cap = 0;
+	bool all = c->def->ordered || st_claims_pass_locks(c);
 
-	*locked = (struct run){.slot = r.slot};
-	for (; l->next < c->n && c->sorted[l->next]->slot == r.slot;
-	     l->next++) {
-		struct st_claim *k = c->sorted[l->next];
-
-		if (k->done)
-			continue;
-		if (c->def->ordered || !st_rowlocks_blocks(c->node, k->key)) {
-			r.of[r.n++] = k;
-			continue;
-		}
-		locked->of = arena_more(c->arena, locked->of, locked->n, &cap,
-		    sizeof(struct st_claim *));
-		locked->of[locked->n++] = k;
-	}
+	for (; l->next < c->n && c->sorted[l->next]->slot == r.slot; l->next++)
+		if (!c->sorted[l->next]->done &&
+		    (all ||
+			!st_rowlocks_blocks(c->node, c->sorted[l->next]->key)))
+			r.of[r.n++] = c->sorted[l->next];
 	return r;
 }
 
@@ -135,21 +127,24 @@ load_run(struct st_claims *c, struct run r)
 		r.of[--r.n]->unanswered = true;
 }
 
-/* A locked row may be changing, and its writer's lock on the entry would refuse
- * a whole proposal. So locked rows get one of their own. The holder of a mere
- * row lock may be waiting for the index, and must not delay it. */
+bool
+st_claims_pass_locks(const struct st_claims *c)
+{
+	struct cl_hold h;
+
+	return cl_hold_read(
+		   c->arena, cl_find(c->catalog, CL_HOLD, c->table->id), &h) &&
+	       h.lockable && !h.exposed && !h.passive &&
+	       !mutate("locked_rows_unloaded");
+}
+
 static void
 loader(void *arg)
 {
 	struct loading *l = arg;
 
-	while (l->next < l->c->n) {
-		struct run locked;
-
-		load_run(l->c, next_run(l, &locked));
-		if (!mutate("locked_rows_unloaded"))
-			load_run(l->c, locked);
-	}
+	while (l->next < l->c->n)
+		load_run(l->c, next_run(l));
 	if (--l->fibers == 0)
 		cond_signal(&l->ended);
 }

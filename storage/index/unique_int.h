@@ -125,5 +125,9 @@ bool st_claim_owns(
 /* Marks the claim as done if it owns `entry`, which may be empty, and returns
  * whether it does. */
 bool st_claim_found(struct st_claims *c, struct st_claim *k, struct str entry);
+/* Whether a lockable hold keeps all writers out of the table. The holders of
+ * its row locks may be waiting for that hold, so the backfill must pass them.
+ */
+bool st_claims_pass_locks(const struct st_claims *c);
 
 #endif

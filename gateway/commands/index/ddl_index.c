@@ -17,6 +17,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/schema/presplit.h"
 #include "gateway/task/task.h"
+#include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/text_object.h"
@@ -381,7 +382,7 @@ wait_news(struct gw_stmt *s, uint64_t version)
 
 /* The backfill of entry rows waits for row locks, at the nodes and without a
  * session. So the statement waits for the table's writers meanwhile, long
- * enough for deadlock detection. */
+ * enough for deadlock detection. Under a lockable hold it passes the locks. */
 static struct err *
 show_wait(struct gw_stmt *s, struct arena *a, uint32_t index)
 {
@@ -390,6 +391,11 @@ show_wait(struct gw_stmt *s, struct arena *a, uint32_t index)
 	struct gw_stmt own = *s;
 
 	if (!x || x->state != CL_INDEX_BUILDING || !cl_index_has_entries(x))
+		return NULL;
+	if (gw_has_level(s, CL_FEATURE_LOCK_RULES) &&
+	    gw_view_holder(s->worker->view, s->worker, a, x->table) &&
+	    !gw_view_bars_locks(s->worker->view, s->worker, x->table) &&
+	    !(x->deferrable && x->copy_of))
 		return NULL;
 	own.lock_timeout_us = 0;
 	return gw_table_await_writers(

@@ -679,11 +679,14 @@ has_all(struct st_group *g, uint32_t member)
 }
 
 /* Until it has heard: it takes this member for the leader, which may not stand
- * again, having voted for it. If it dies meanwhile, others do. */
+ * again, having voted for it. If it dies meanwhile, others do. A group that has
+ * left the catalog needs no leader, and its successor refuses the message for
+ * ever; the node's other transfers of leadership wait behind this one. */
 static void
 tell_to_lead(
     struct st_group *g, const struct st_ballot *b, const struct cl_lead *m)
 {
+	const struct st_gid gid = {m->placement, m->slot, m->epoch};
 	struct st_node *n = g->node;
 	struct err *e = NULL;
 
@@ -699,7 +702,8 @@ tell_to_lead(
 			fiber_sleep(
 			    n->world, world_mono_us(n->world) + AGAIN_US);
 	} while (e && n->state == ST_NODE_SERVING &&
-		 st_ballot_cmp(&g->promise, b) == 0);
+		 st_ballot_cmp(&g->promise, b) == 0 &&
+		 st_catalog_is_member(n, gid));
 }
 
 void

@@ -359,6 +359,7 @@ session_close(struct gw_session *s)
 	gw_session_drop_portals(s, NULL, true);
 	gw_pending_abort(s->pending);
 	gw_rowlocks_end(s->locks);
+	s->locks = NULL;
 	gw_slots_end_session(s);
 	gw_activity_end(s);
 	if (s->cancel)

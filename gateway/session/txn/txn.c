@@ -126,6 +126,20 @@ keep_writes(struct gw_session *s, const struct kind *k)
 		s->locks = gw_rowlocks_new(s->w, &s->ops);
 }
 
+/* The release of the locks yields, and other fibers inspect the session's
+ * writes meanwhile. So the locks end first. */
+static void
+release_writes(struct gw_session *s)
+{
+	gw_txn_columns_end(s);
+	gw_rowlocks_end(s->locks);
+	s->locks = NULL;
+	gw_overlay_unref(s->overlay);
+	s->overlay = NULL;
+	gw_reads_unref(s->reads);
+	s->reads = NULL;
+}
+
 /* A held cursor goes on reading what was committed; after ROLLBACK nothing
  * that was opened in the transaction stays. */
 static void
@@ -144,15 +158,9 @@ end_writes(struct gw_session *s, bool committed)
 		p->run->kept = false;
 	}
 	gw_pending_abort(s->pending);
-	gw_txn_columns_end(s);
-	gw_overlay_unref(s->overlay);
-	gw_reads_unref(s->reads);
-	gw_rowlocks_end(s->locks);
+	release_writes(s);
 	gw_snapshot_unref(s->snapshot);
 	s->snapshot = NULL;
-	s->overlay = NULL;
-	s->reads = NULL;
-	s->locks = NULL;
 	s->pins = NULL;
 	s->atomic = false;
 }
@@ -607,11 +615,7 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 static void
 begin_anew(struct gw_session *s)
 {
-	gw_txn_columns_end(s);
-	gw_overlay_unref(s->overlay);
-	gw_reads_unref(s->reads);
-	gw_rowlocks_end(s->locks);
-	s->reads = NULL;
+	release_writes(s);
 	s->overlay = gw_overlay_new(s->txn_arena, &s->w->conf->spill);
 	s->locks = gw_rowlocks_new(s->w, &s->ops);
 	for (struct list *n = s->savepoints.next; n != &s->savepoints;

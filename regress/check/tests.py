@@ -16,9 +16,10 @@ HERE = Path(__file__).resolve().parent
 TOP = HERE.parent.parent
 QUICK_TIERS = ["lint", "unit", "model", "sim", "sql", "clients", "cluster", "upgrade",
                "promises", "sanitize"]
-FULL_TIERS = QUICK_TIERS + ["fuzz", "operations"]
+FULL_TIERS = QUICK_TIERS + ["operations"]
 SINGLE_TIERS = ["large", "dist", "debian"]
-TIERS = {"quick": QUICK_TIERS, "full": FULL_TIERS, "long": FULL_TIERS + SINGLE_TIERS}
+TIERS = {"quick": QUICK_TIERS, "full": FULL_TIERS,
+         "long": FULL_TIERS + ["fuzz"] + SINGLE_TIERS}
 # Most tests of these have no real timers, so they can run at a low priority.
 COMPUTING_TIERS = {"lint", "unit", "model", "sim", "fuzz"}
 SIMULATOR = "regress/sim/sim"

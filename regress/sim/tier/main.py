@@ -47,6 +47,15 @@ def kept(scenarios):
             if entry[0] in scenarios]
 
 
+def fixed(scenarios):
+    """Some scenarios choose a script by the seed's remainder, so --full runs every
+    seed. Only the first seed of each kind gets a long run."""
+    first_of_kind = {KINDS.index(kind) for kind in KINDS}
+    for scenario, (n, seed) in itertools.product(scenarios, enumerate(FIXED_SEEDS)):
+        seconds = None if LONG or n in first_of_kind else SAMPLE_SECONDS
+        yield scenario, seed, seconds, n in (2, 3)
+
+
 def is_typical(sim, scenario, seed):
     shape = sim.run(scenario, seed, options=["--shape"])
     return shape.field("rf") == "3" and shape.field("level") == "newest"
@@ -207,11 +216,7 @@ def run_without_mutants(tier, args):
             run_fresh(tier, sim,
                       fresh(tier, scenarios, args.first, args.seeds, args.fresh))
     elif args.fixed:
-        # Some scenarios choose a script by the seed's remainder, so --full runs every
-        # seed. After one seed of each kind, its runs are short.
-        run_seeds(tier, sim, (
-            (scenario, seed, None if LONG or n < len(KINDS) else SAMPLE_SECONDS, n < 2)
-            for scenario in scenarios for n, seed in enumerate(FIXED_SEEDS)))
+        run_seeds(tier, sim, fixed(scenarios))
         run_seeds(tier, sim, kept(scenarios))
         check_probes(tier, sim, scenarios, False)
     elif args.sanitized:

@@ -310,7 +310,7 @@ compare_copy(void)
 		uint32_t from = below(KEYS);
 
 		run_job(export_job, c);
-		CHECK(st_history_page_is_valid(&c->page, c->range.upto));
+		MUST(st_history_page_is_valid(&c->page, c->range.upto));
 		for (uint32_t i = 0; i < c->page.n_versions; i++) {
 			const struct cl_old_version *v = &c->page.versions[i];
 			uint32_t k = number_of(v->key);
@@ -318,7 +318,7 @@ compare_copy(void)
 
 			if (!v->row.len)
 				continue;
-			CHECK(str_eq(v->row, version(k, step - 1)));
+			MUST(str_eq(v->row, version(k, step - 1)));
 			c->sent[k][step] = true;
 		}
 		write_part(STEPS - 1, from, from + 20, 1);

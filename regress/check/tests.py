@@ -40,9 +40,10 @@ UNKNOWN_COST = Cost(30, 10, True)
 
 @functools.cache
 def uses_real_time(unit_program: str) -> bool:
+    """The rigs of storage/t use the real clock together with WiredTiger."""
     source = TOP / f"{unit_program}.c"
-    return source.exists() and bool(
-        re.search(r"\b(world_real_new|rig_start)\(", source.read_text()))
+    return source.exists() and bool(re.search(
+        r"\b(world_real_new|rig_start|RIG_WT\w*|cluster_rig)\b", source.read_text()))
 
 
 @dataclasses.dataclass

@@ -14,6 +14,8 @@ TOP = SIM.parent.parent
 PROGRAM = "regress/sim/sim"
 # The limit is processor time, because contrib/check gives this tier a low priority.
 CPU_SECONDS = 300
+# It ends a run that is blocked, and spares one that only waits for a processor.
+WALL_SECONDS = 3000
 # What the simulator's checkers, a unit test and a violated invariant print.
 VERDICT = re.compile(r"^(FAILED \d+:|stopped in |assertion failed: )"
                      r"| passed, [1-9]\d* failed$", re.M)
@@ -56,7 +58,7 @@ class Result:
 
 def execute(argv, repeat, mutant=None, limit=CPU_SECONDS, cwd=None):
     done = subprocess.run(
-        ["timeout", "--foreground", "-k", "5", str(6 * limit), "prlimit",
+        ["timeout", "--foreground", "-k", "5", str(WALL_SECONDS), "prlimit",
          f"--cpu={limit}", "--core=0", *map(str, argv)],
         env={**os.environ, "SKAIDB_MUTATE": mutant} if mutant else None, cwd=cwd,
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,

@@ -4,6 +4,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/kv/transact.h"
 #include "gateway/lock/rowlocks.h"
+#include "sql/constraint/lock_order.h"
 
 /* A larger load waits for the held row without a search among its other keys.
  */
@@ -24,6 +25,15 @@ compare_rows(struct str x, struct str y)
 	return order ? order
 		     : str_cmp(str_skip(x, CL_KEY_PREFIX),
 			   str_skip(y, CL_KEY_PREFIX));
+}
+
+/* Precedes every wait for the row with that key. */
+static void
+back_off(struct gw_awaited *w, struct str key)
+{
+	if (w->n && w->waits < SQL_BACK_OFFS_MAX &&
+	    compare_rows(w->rows->row.key, key))
+		gw_awaited_release(w);
 }
 
 static struct err *
@@ -76,6 +86,7 @@ gw_awaited_find_duplicate(struct gw_awaited *w, const struct cl_proposed *held,
 		}
 	if (!inserts || !gw_rowlocks_of(w->stmt))
 		return NULL;
+	back_off(w, held->rows->key);
 	TRY(find_any(w, &what, others, n_others, taken));
 	what.lock.wait = SQL_ROW_WRITERS;
 	return *taken ? NULL : find_any(w, &what, &pk, 1, taken);
@@ -87,13 +98,16 @@ gw_awaited_add(struct gw_awaited *w, const struct cl_proposed *held)
 	struct gw_stmt *s = w->stmt;
 	struct str key = held->rows->key;
 	struct cur table = cur_of(key);
-	uint32_t at = w->n;
+	uint32_t at;
 
 	/* Only the wait for a table's row leaves a lock. */
 	if (key.len < CL_KEY_PREFIX ||
 	    !cl_catalog_table(s->catalog, cur_be32(&table)) ||
 	    !gw_rowlocks_of(s))
 		return gw_rowlocks_await(s, w->arena, held);
+	back_off(w, key);
+	w->waits++;
+	at = w->n;
 	while (at && compare_rows(w->rows[at - 1].row.key, key) > 0)
 		at--;
 	if (at < w->n)

@@ -1,9 +1,9 @@
-/* The rows that a write without row locks has waited for. It keeps them locked
- * for its next attempt, so that other writers cannot starve it.
+/* The rows that a write without row locks has waited for.
  *
- * Leaders name those rows in any order. But a writer that waits for a row must
- * hold no higher one, or it deadlocks with statements that lock in key order.
- */
+ * Leaders name those rows in any order, which need not be the statement's. So
+ * the writer backs off: it keeps only the last row for its next attempt, and
+ * holds none while it waits. If other writers keep overtaking it, it goes on to
+ * keep all rows, and waits for them in key order. */
 #ifndef GATEWAY_LOCK_AWAITED_H
 #define GATEWAY_LOCK_AWAITED_H
 
@@ -15,6 +15,7 @@ struct gw_awaited {
 	struct arena *arena;
 	struct gw_awaited_row *rows; /* by table and primary key */
 	uint32_t n, cap;
+	unsigned waits;
 };
 
 struct gw_part;
@@ -24,7 +25,7 @@ struct gw_part;
 struct err *gw_awaited_find_duplicate(struct gw_awaited *w,
     const struct cl_proposed *held, const struct gw_part *parts, uint32_t n,
     bool *taken);
-/* As gw_rowlocks_await. The higher rows are unlocked during the wait. */
+/* As gw_rowlocks_await. At least the higher rows are unlocked first. */
 struct err *gw_awaited_add(
     struct gw_awaited *w, const struct cl_proposed *held);
 /* Unlocks the rows, before a statement goes on to lock others. Yields. */

@@ -2,10 +2,6 @@
 
 #include "base/mutate.h"
 
-/* A batch that has backed off so often waits in key order instead, or other
- * writers could starve it. */
-#define BACK_OFFS_MAX 16u
-
 struct sql_lock_mark
 sql_lock_mark(
     struct sql_source *src, struct arena *a, const struct sql_lock_req *how)
@@ -79,7 +75,7 @@ lock_backing_off(struct sql_lock_batch *b, struct sql_lock_mark start)
 		if (at == b->n || b->stop)
 			break;
 		sql_unlock_since(b->src, start);
-		if (waits == BACK_OFFS_MAX)
+		if (waits == SQL_BACK_OFFS_MAX)
 			return b->lock(b, 0, b->n, NULL);
 		TRY(b->lock(b, at, 1, NULL));
 	}

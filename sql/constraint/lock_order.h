@@ -10,6 +10,10 @@
 
 #include "sql/source.h"
 
+/* A writer that has backed off so often waits in key order instead, or other
+ * writers could starve it. */
+#define SQL_BACK_OFFS_MAX 16u
+
 struct sql_lock_batch {
 	struct sql_source *src;
 	struct arena *arena;

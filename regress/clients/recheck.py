@@ -505,6 +505,49 @@ def an_upsert_keeps_only_the_locks_that_it_has_reason_to_keep() -> None:
 
 
 @claim
+def a_statement_outside_a_block_holds_no_later_row_while_it_waits() -> None:
+    """B's rows come in descending order. So C, which has the first of them, can
+    still take the second after B has waited for that one."""
+    create_with_serial()
+    with closing(connect()) as c:
+        c.autocommit = True
+        waits_for_c = (f"select {one(c, 'select pg_backend_pid()')} = any("
+                       f"pg_blocking_pids({one(B, 'select pg_backend_pid()')}))")
+        for sql, take in (
+                (upsert("(2, 0), (1, 0)"), "select from rck where id = {} for update"),
+                ("insert into rck values (12), (11)",
+                 "insert into rck values (10 + {})")):
+            run(A, ROWS)
+            run(A, "begin;" + take.format(1))
+            run(c, "begin;" + take.format(2))
+            later = Later(B, sql)
+            wait_for(lambda: one(A, WAITED), 20, sql)
+            run(A, "rollback")
+            wait_for(lambda: one(A, f"{waits_for_c} and ({WAITED})"), 20, sql)
+            run(c, take.format(1) + "; rollback")
+            equal(result(later), None, sql)
+
+
+@claim
+def an_attempt_at_a_row_that_is_not_awaited_closes_no_cycle() -> None:
+    """B searches for a deadlock each second, while A passes B's row again and again."""
+    create()
+    run(A, ROWS)
+    run(A, "begin; select from rck where id = 1 for update")
+    run(B, "begin; select from rck where id = 2 for update")
+    later = Later(B, "select id from rck where id = 1 for update")
+    passes = ("insert into rck values (2) on conflict do nothing;"
+              "do 'begin insert into rck values (2);"
+              " exception when unique_violation then end';") * 10
+    searched = WAITED.replace("60 ms", "4500 ms")
+    wait_for(lambda: one(A, passes + searched) or not later.thread.is_alive(), 60,
+             "B has searched four times", pause=0)
+    run(A, "commit")
+    equal(result(later), [(1,)])
+    run(B, "commit")
+
+
+@claim
 def racing_upserts_do_not_deadlock_with_deletes() -> None:
     def step(c: Any, key: int) -> None:
         run(c, ("{}", "begin; {}; commit",

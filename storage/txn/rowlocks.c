@@ -21,6 +21,8 @@
 
 /* A waiter has this long to follow its queue to another node. */
 #define RESERVED_US 500000u
+/* A request that may wait only so long is brief (struct st_held). */
+#define BRIEF_WAIT_US 10000u
 
 void
 st_rowlocks_open(struct st_node *n)
@@ -79,7 +81,7 @@ st_holder_waits(const struct st_holder *h)
 	{
 		const struct st_held *x = LIST_ENTRY(at, struct st_held, link);
 
-		if (x->req.n_blocked)
+		if (x->req.n_blocked && !x->brief)
 			return &x->req;
 	}
 	return NULL;
@@ -511,6 +513,7 @@ take(struct st_node *n, struct st_holder *h, struct st_held *x,
 	x->req.owner = &granted;
 	/* It may wrap around: only differences are used. */
 	x->req.since_us = world_mono_us(n->world) - waited_us;
+	x->brief = until_us <= world_mono_us(n->world) + BRIEF_WAIT_US;
 	(void)st_locks_acquire(&n->rowlocks->locks, &x->req);
 	if (x->req.n)
 		end_reservation(n, h);

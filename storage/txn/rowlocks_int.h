@@ -44,6 +44,9 @@ struct st_held {
 	/* It is refused once the row is gone, or newer than this; 0: never. */
 	cl_stamp wanted_until;
 	bool over; /* given up, maybe before it is granted */
+	/* It only tries the locks, and gives up by itself. Its statement may
+	 * not need them, so it is no part of the waits-for graph. */
+	bool brief;
 };
 
 /* A session that has row locks here, or asks for some. */

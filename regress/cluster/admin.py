@@ -809,7 +809,9 @@ def protected_pages_survive_the_loss_of_quorum():
                 check(b"HTTP" not in plain.recv(100))
             except ConnectionResetError:
                 pass
-        wait_for(lambda: s.status("/may-stop?node=skai3") == 200, 60, "it may stop")
+        # An answer depends only on the other two nodes.
+        wait_for(lambda: all(s.status(f"/may-stop?node=skai{n}") == 200
+                             for n in (2, 3)), 60, "either node may stop")
         s.nodes[1].kill()
         equal(s.status("/may-stop?node=skai3"), 409)
         equal(s.ok("/may-stop?node=skai2"), {

@@ -197,13 +197,14 @@ await_row(const struct round *r, const struct gw_proposal *p,
 	for (uint32_t i = 0; i < p->msg.n_writes; i++) {
 		struct gw_batch_row *row = row_of(r, &rows[i]);
 		struct cl_cond cond = {row->cond, p->msg.writes[i].key, 0};
+		bool taken = false;
 
-		if (!str_eq(cond.key, p->answer->rows->key))
+		if (row->compares || !str_eq(cond.key, p->answer->rows->key))
 			continue;
 		TRY(gw_awaited_find_duplicate(r->awaited, p->answer,
 		    &(struct gw_part){.conds = &cond, .n_conds = 1}, 1,
-		    &row->differs));
-		if (!row->differs)
+		    &taken));
+		if (!taken)
 			break;
 		row->state = GW_ROW_FALSE;
 		return NULL;

@@ -14,6 +14,7 @@ struct gw_batch_row {
 	cl_stamp stamp;       /* of CL_COND_STAMP */
 	uint8_t cond;         /* enum cl_cond_kind, or 0 */
 	bool alone;           /* it needs a proposal of its own */
+	bool compares;        /* the caller needs `differs` */
 	bool differs;         /* GW_ROW_FALSE: the node showed another value */
 	enum { GW_ROW_PENDING, GW_ROW_APPLIED, GW_ROW_FALSE } state;
 };

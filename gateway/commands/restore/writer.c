@@ -151,7 +151,8 @@ gw_writer_put(struct gw_writer *w, const struct cl_table *t, struct str pk,
 			   : NULL,
 	    .pk = arena_str(w->batch, pk),
 	    .value = arena_str(w->batch, value),
-	    .cond = CL_COND_ABSENT};
+	    .cond = CL_COND_ABSENT,
+	    .compares = true};
 	w->bytes += gw_batch_row_bytes(row);
 	return w->n == BATCH_ROWS ||
 		       w->bytes >= w->stmt->worker->conf->staged_bytes

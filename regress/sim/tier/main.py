@@ -43,8 +43,10 @@ def run_seeds(tier, sim, cases):
 
 
 def kept(scenarios):
-    return [(entry[0], *map(int, entry[1:3])) for entry in entries("seeds")
-            if entry[0] in scenarios]
+    """A seed with a variation has the form N.T."""
+    return [(scenario, seed if "." in seed else int(seed), int(seconds))
+            for scenario, seed, seconds, *_ in entries("seeds")
+            if scenario in scenarios]
 
 
 def fixed(scenarios):

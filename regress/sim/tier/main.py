@@ -44,9 +44,8 @@ def run_seeds(tier, sim, cases):
 
 def kept(scenarios):
     """A seed with a variation has the form N.T."""
-    return [(scenario, seed if "." in seed else int(seed), int(seconds))
-            for scenario, seed, seconds, *_ in entries("seeds")
-            if scenario in scenarios]
+    return [(scenario, seed if "." in seed else int(seed), *map(int, rest[:1]))
+            for scenario, seed, *rest in entries("seeds") if scenario in scenarios]
 
 
 def fixed(scenarios):

@@ -50,7 +50,8 @@ def kept(scenarios):
 
 def fixed(scenarios):
     """Some scenarios choose a script by the seed's remainder, so --full runs every
-    seed. Only the first seed of each kind gets a long run."""
+    seed. Only the first seed of each kind gets a long run. Two other seeds run
+    twice, to check that the runs are deterministic."""
     first_of_kind = {KINDS.index(kind) for kind in KINDS}
     for scenario, (n, seed) in itertools.product(scenarios, enumerate(FIXED_SEEDS)):
         seconds = None if LONG or n in first_of_kind else SAMPLE_SECONDS

@@ -1,5 +1,9 @@
 #include "gateway/kv/everyone.h"
 
+#include "gateway/worker/latency.h"
+
+#define RETURN_POLL_US 1000u
+
 bool
 gw_scope_has_node(const struct cl_catalog *c, cl_scope scope, uint32_t member)
 {
@@ -16,6 +20,17 @@ gw_scope_has_node(const struct cl_catalog *c, cl_scope scope, uint32_t member)
 				return true;
 	}
 	return false;
+}
+
+/* Returns NULL for a member that has no part in such a request. */
+static struct gw_peer *
+peer_in(struct gw_worker *w, const struct cl_catalog *c, cl_scope scope,
+    const struct cl_object *member)
+{
+	return member->u.member.witness ||
+		       !gw_scope_has_node(c, scope, member->id)
+		   ? NULL
+		   : gw_peers_member(w->peers, c, member->id);
 }
 
 void
@@ -43,10 +58,7 @@ gw_everyone_ask_in(struct gw_everyone *all, struct gw_worker *w,
 	    .begun_us = world_mono_us(w->world)};
 	cond_init(&all->wake, w->world);
 	for (at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
-		struct gw_peer *p =
-		    o->u.member.witness || !gw_scope_has_node(c, scope, o->id)
-			? NULL
-			: gw_peers_member(w->peers, c, o->id);
+		struct gw_peer *p = peer_in(w, c, scope, o);
 		struct gw_call *call = &all->calls[all->n];
 
 		if (!p || (count > 1 && gw_peer_lost(p, kind)))
@@ -54,6 +66,42 @@ gw_everyone_ask_in(struct gw_everyone *all, struct gw_worker *w,
 		all->members[all->n++] = o->id;
 		*call = (struct gw_call){.arena = a, .wake = &all->wake};
 		gw_call_begin(p, call, kind, msg);
+	}
+}
+
+static bool
+was_asked(const struct gw_everyone *all, uint32_t member)
+{
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->members[i] == member)
+			return true;
+	return false;
+}
+
+bool
+gw_everyone_await_omitted(const struct gw_everyone *all, struct gw_worker *w,
+    cl_scope scope, uint64_t deadline_us)
+{
+	for (;;) {
+		uint64_t now = world_mono_us(w->world);
+		const struct cl_object *o;
+		bool awaited = false;
+
+		for (size_t at = 0;
+		     (o = cl_each(all->catalog, CL_MEMBER, &at));) {
+			struct gw_peer *p =
+			    was_asked(all, o->id)
+				? NULL
+				: peer_in(w, all->catalog, scope, o);
+
+			if (p && !gw_peer_lost(p, CL_MSG_PING))
+				return true;
+			awaited |= p && gw_peer_may_return(p, all->begun_us);
+		}
+		if (!awaited || now >= deadline_us ||
+		    fiber_sleep(w->world, now + RETURN_POLL_US) !=
+			WAKE_DEADLINE)
+			return false;
 	}
 }
 

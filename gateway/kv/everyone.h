@@ -25,6 +25,11 @@ bool gw_scope_has_node(
 /* In a fiber: waits for another reply. Returns false if none is left to come,
  * at the deadline, and after a cancel. */
 bool gw_everyone_wait(struct gw_everyone *all, uint64_t deadline_us);
+/* In a fiber, if the replies do not suffice: a node that was omitted as
+ * unreachable may be back. Waits a moment for new connections to such nodes,
+ * and returns whether another request would reach one of them. */
+bool gw_everyone_await_omitted(const struct gw_everyone *all,
+    struct gw_worker *w, cl_scope scope, uint64_t deadline_us);
 /* Abandons the calls that are not done. */
 void gw_everyone_end(struct gw_everyone *all);
 /* The reply of the i-th node, if it has sent one of that kind; else NULL. */

@@ -245,19 +245,36 @@ take_answers(const struct gw_everyone *all, cl_stamp cap, struct gw_round *out)
 	}
 }
 
-static void
-ask_once(struct gw_snapshot *snap, struct gw_stmt *s, struct gw_round *out)
+/* Returns a round with a reference, once it is complete or cannot become so. */
+static struct round *
+await_round(struct gw_stmt *s, cl_scope scope)
 {
-	struct gw_worker *w = s->worker;
-	cl_stamp now, seen = s->ops ? s->ops->seen : 0;
-	struct gw_sent sent = gw_sent_now(w);
-	struct round *r = join_round(w, snap->scope);
+	struct round *r = join_round(s->worker, scope);
 	uint64_t until = r->all.begun_us + ANSWER_US;
 
 	while (!is_complete(r) &&
 	       gw_everyone_wait(
 		   &r->all, until < s->deadline_us ? until : s->deadline_us))
 		continue;
+	return r;
+}
+
+static void
+ask_once(struct gw_snapshot *snap, struct gw_stmt *s, struct gw_round *out)
+{
+	struct gw_worker *w = s->worker;
+	cl_stamp now, seen = s->ops ? s->ops->seen : 0;
+	struct gw_sent sent = gw_sent_now(w);
+	struct round *r = await_round(s, snap->scope);
+
+	/* In a rolling restart the next node may stop before this worker has
+	 * connected to the previous one again. */
+	if (!is_complete(r) && !gw_stmt_cancelled(s) &&
+	    !mutate("returned_node_omitted") &&
+	    gw_everyone_await_omitted(&r->all, w, r->scope, s->deadline_us)) {
+		leave_round(w->rounds, r);
+		r = await_round(s, snap->scope);
+	}
 	now = gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world));
 	take_answers(
 	    &r->all, snap->uncapped ? UINT64_MAX : now + AHEAD_MAX, out);

@@ -239,10 +239,11 @@ recover(struct gw_feed_state *feed, struct arena *a, struct err *e,
 	}
 	if (!err_is(e, ERRCODE_SNAPSHOT_TOO_OLD))
 		return e;
-	if (!too_old || ++feed->restarts == RESTARTS_MAX)
-		return gw_slot_lose(
-		    feed->use, a, e->detail ? e->detail : e->message);
-	return NULL;
+	if (too_old && ++feed->restarts < RESTARTS_MAX)
+		return NULL;
+	feed->restarts = 0;
+	return gw_slot_lose(feed->use, a, &feed->f.position,
+	    e->detail ? e->detail : e->message);
 }
 
 /* Row versions serve up to the slot's journal_from, and the journal above it.

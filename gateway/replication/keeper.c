@@ -105,7 +105,8 @@ keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
 {
 	struct gw_stream_status s = gw_stream_report(&p->reports, o->id);
 	uint64_t now_us = gw_peers_time_us(k->worker->peers);
-	uint64_t at_us = cl_stamp_us(gw_slot_confirmed(&o->u.slot, &s));
+	cl_stamp confirmed = gw_slot_confirmed(&o->u.slot, &s);
+	uint64_t at_us = cl_stamp_us(confirmed);
 	uint64_t lag_us = now_us > at_us ? now_us - at_us : 0;
 	bool granted, waits;
 
@@ -130,7 +131,7 @@ keep_slot(struct keeper *k, struct pass *p, const struct cl_object *o)
 	else if (lag_us > k->retention_us &&
 		 at_us < gw_expired_before(
 			     k->worker, p->arena, now_us, k->retention_us))
-		(void)gw_slot_invalidate(&k->owner, p->arena, o->id,
+		(void)gw_slot_invalidate(&k->owner, p->arena, o->id, confirmed,
 		    "It was further behind than slot_retention allows.");
 	else if (lag_us > p->slot_lag_us)
 		p->slot_lag_us = lag_us;
@@ -235,7 +236,8 @@ limit_journal(struct keeper *k, struct pass *p)
 		&victim))
 		return;
 	if (victim)
-		(void)gw_slot_invalidate(&k->owner, p->arena, victim, why);
+		(void)gw_slot_invalidate(
+		    &k->owner, p->arena, victim, UINT64_MAX, why);
 	else
 		store_positions(k, p);
 }

@@ -114,13 +114,16 @@ struct edit {
 	uint32_t id;
 	cl_stamp position;
 	const char *lost;
+	/* With `lost`: the position that cannot be read. A slot that has passed
+	 * it stays valid, and `passed_to` receives its stored position. */
+	cl_stamp lost_at, passed_to;
 	bool drop, finish;
 };
 
 static struct err *
 decide_edit(struct gw_change *ch, void *arg)
 {
-	const struct edit *e = arg;
+	struct edit *e = arg;
 	const struct cl_object *old =
 	    cl_find(ch->catalog, CL_REPLICATION_SLOT, e->id);
 	struct cl_object o;
@@ -130,6 +133,11 @@ decide_edit(struct gw_change *ch, void *arg)
 	    !old || (!e->drop && (old->u.slot.lost.len ||
 				     (!e->lost && !e->finish &&
 					 e->position <= old->u.slot.position)));
+	if (!ch->nothing && e->lost && old->u.slot.position > e->lost_at &&
+	    !mutate("overtaken_reader_loses_slot")) {
+		e->passed_to = old->u.slot.position;
+		ch->nothing = true;
+	}
 	if (ch->nothing)
 		return NULL;
 	o = *old;
@@ -145,16 +153,22 @@ decide_edit(struct gw_change *ch, void *arg)
 	return NULL;
 }
 
-struct err *
-gw_slot_invalidate(
-    struct gw_owner *o, struct arena *a, uint32_t id, const char *why)
+static struct err *
+invalidate(struct gw_owner *o, struct arena *a, struct edit *e)
 {
-	struct edit e = {.id = id, .lost = why};
-
-	TRY(gw_change_run(gw_owner_stmt(o), a, decide_edit, &e));
-	LOG(o->worker->world, LOG_WARN, "replication", "slot_invalidated",
-	    "slot=%u why=\"%s\"", id, why);
+	TRY(gw_change_run(gw_owner_stmt(o), a, decide_edit, e));
+	if (!e->passed_to)
+		LOG(o->worker->world, LOG_WARN, "replication",
+		    "slot_invalidated", "slot=%u why=\"%s\"", e->id, e->lost);
 	return NULL;
+}
+
+struct err *
+gw_slot_invalidate(struct gw_owner *o, struct arena *a, uint32_t id,
+    cl_stamp position, const char *why)
+{
+	return invalidate(
+	    o, a, &(struct edit){.id = id, .lost = why, .lost_at = position});
 }
 
 struct err *
@@ -242,10 +256,17 @@ lost_error(const struct gw_slot_use *u, struct arena *a, struct str why)
 }
 
 struct err *
-gw_slot_lose(struct gw_slot_use *u, struct arena *a, const char *why)
+gw_slot_lose(
+    struct gw_slot_use *u, struct arena *a, cl_stamp *position, const char *why)
 {
-	TRY(gw_slot_invalidate(&u->owner, a, u->id, why));
-	return lost_error(u, a, str_c(why));
+	struct edit e = {.id = u->id, .lost = why, .lost_at = *position};
+
+	TRY(invalidate(&u->owner, a, &e));
+	if (!e.passed_to)
+		return lost_error(u, a, str_c(why));
+	*position = u->slot.position = e.passed_to;
+	u->confirmed = cl_stamp_max(u->confirmed, e.passed_to);
+	return NULL;
 }
 
 struct err *

@@ -65,9 +65,12 @@ struct err *gw_slot_seal(
 struct err *gw_journal_seal(struct gw_job *j, struct arena *a, cl_stamp stamp);
 /* Writes u->confirmed to the catalog, so that older changes can be removed. */
 struct err *gw_slot_store(struct gw_slot_use *u, struct arena *a);
-/* Invalidates the slot, and returns the error that says so. */
-struct err *gw_slot_lose(
-    struct gw_slot_use *u, struct arena *a, const char *why);
+/* For a reader that cannot read on from *position: invalidates the slot, and
+ * returns the error that says so. But a late write of the previous reader may
+ * have stored a higher position, and so released the changes between. Then the
+ * slot stays valid, and *position rises to the stored one. */
+struct err *gw_slot_lose(struct gw_slot_use *u, struct arena *a,
+    cl_stamp *position, const char *why);
 void gw_slot_release(struct gw_slot_use *u);
 /* Keeps the row versions for the snapshot of a new slot, in place of those of
  * the session's previous one. 0 keeps none. */
@@ -78,8 +81,9 @@ void gw_slots_end_session(struct gw_session *s);
 /* For the keeper. They do nothing if the slot is gone. */
 struct err *gw_slot_store_position(
     struct gw_owner *o, struct arena *a, uint32_t id, cl_stamp confirmed);
-struct err *gw_slot_invalidate(
-    struct gw_owner *o, struct arena *a, uint32_t id, const char *why);
+/* It also does nothing if the stored position is above `position`. */
+struct err *gw_slot_invalidate(struct gw_owner *o, struct arena *a, uint32_t id,
+    cl_stamp position, const char *why);
 struct err *gw_slot_remove(struct gw_owner *o, struct arena *a, uint32_t id);
 
 #endif

@@ -1,7 +1,9 @@
 #include "gateway/schema/ddl_int.h"
 
 #include "base/fiber.h"
+#include "cluster/publication.h"
 #include "gateway/commands/table/ddl_alter.h"
+#include "gateway/replication/slot.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
 
@@ -896,7 +898,50 @@ alter_table_does_all_or_nothing(void)
 	bench_run(2, NULL, alter_body);
 }
 
+static struct err *
+decide_slot(struct gw_change *ch, void *arg)
+{
+	struct gw_slot_use *u = arg;
+	struct cl_object o = {.kind = CL_REPLICATION_SLOT, .u.slot = u->slot};
+
+	u->id = o.id = cl_ddl_ids(ch->ddl, 1);
+	cl_ddl_create(ch->ddl, &o);
+	return NULL;
+}
+
+static void
+overtaken_reader_body(struct bench *b)
+{
+	struct gw_slot_use u = {.confirmed = 640,
+	    .slot = {.database = CL_DB_POSTGRES,
+		.name = STR("s"),
+		.cluster = cl_cluster_tag(now(b)),
+		.plugin = STR("pgoutput"),
+		.position = 640}};
+	cl_stamp position = 640;
+
+	gw_owner_init(&u.owner, b->worker, b->arena, 0);
+	MUST(!gw_change_run(&b->stmt, b->arena, decide_slot, &u));
+	/* The previous reader's last write. */
+	MUST(!gw_slot_store_position(&u.owner, b->arena, u.id, 1280));
+	CHECK(!gw_slot_lose(&u, b->arena, &position, "Pruned."));
+	CHECK(position == 1280 && u.confirmed == 1280);
+	CHECK(!cl_find(now(b), CL_REPLICATION_SLOT, u.id)->u.slot.lost.len);
+	CHECK(err_is(gw_slot_lose(&u, b->arena, &position, "Pruned."),
+	    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE));
+	CHECK(str_eq(cl_find(now(b), CL_REPLICATION_SLOT, u.id)->u.slot.lost,
+	    STR("Pruned.")));
+}
+
+static void
+a_slot_is_invalidated_only_at_its_stored_position(void)
+{
+	bench_run(2, NULL, overtaken_reader_body);
+}
+
 CU_MAIN("ddl",
+    {"a_slot_is_invalidated_only_at_its_stored_position",
+	a_slot_is_invalidated_only_at_its_stored_position},
     {"a_table_is_made_with_its_unique_constraints",
 	a_table_is_made_with_its_unique_constraints},
     {"alter_table_does_all_or_nothing", alter_table_does_all_or_nothing},

@@ -1,6 +1,7 @@
 #include "gateway/worker/peer.h"
 
 #include "base/metrics.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/t/bench_world.h"
 #include "gateway/worker/clock.h"
@@ -625,7 +626,48 @@ latency_ignores_load_and_follows_the_network(void)
 	CHECK(gw_latency_us(&l) == 2000);
 }
 
+static bool
+is_round_complete(struct bench *b)
+{
+	struct gw_snapshot *snap = gw_snapshot_new(b->arena, b->worker);
+	bool complete;
+
+	bench_stmt(b, 5 * SECOND);
+	CHECK(!gw_snapshot_take(snap, &b->stmt, b->arena, 0));
+	complete = !gw_snapshot_in_doubt(snap);
+	gw_snapshot_unref(snap);
+	return complete;
+}
+
+static void
+returned_node_body(struct bench *b)
+{
+	struct fake_node *n = b->store.nodes[1];
+
+	(void)bench_split_table(b);
+	CHECK(is_round_complete(b));
+	fake_node_stop(n);
+	/* Enough failures for the longest backoff. */
+	for (int i = 0; i < 20; i++) {
+		uint64_t begun = world_mono_us(b->world);
+
+		CHECK(!is_round_complete(b));
+		CHECK(world_mono_us(b->world) - begun < SECOND / 20);
+		(void)fiber_sleep(b->world, begun + SECOND / 5);
+	}
+	fake_node_start(n);
+	CHECK(is_round_complete(b));
+}
+
+static void
+a_round_includes_a_node_that_has_returned(void)
+{
+	bench_run(3, NULL, returned_node_body);
+}
+
 CU_MAIN("peer",
+    {"a_round_includes_a_node_that_has_returned",
+	a_round_includes_a_node_that_has_returned},
     {"back_off_doubles_up_to_its_maximum_with_jitter",
 	back_off_doubles_up_to_its_maximum_with_jitter},
     {"a_link_comes_up_only_through_the_handshake",

@@ -56,5 +56,8 @@ bool gw_call_is_overdue(const struct gw_call *c);
 /* Whether the link for short requests is down, but may be up in a moment. It
  * connects without a backoff, a few times; *dials counts them, from 0. */
 bool gw_peer_redial(struct gw_peer *p, uint8_t *dials);
+/* As gw_peer_redial, for callers that may be frequent. It connects only if the
+ * last failure was some time before since_us, and gives up on slow attempts. */
+bool gw_peer_may_return(struct gw_peer *p, uint64_t since_us);
 
 #endif

@@ -52,10 +52,11 @@ struct gw_link {
 	enum gw_link_state state;
 	struct net_conn *conn;
 	struct cl_dial dial;
-	bool securing;      /* its TLS handshake is in progress */
-	unsigned failures;  /* in a row */
-	uint64_t down_us;   /* of the first of them */
-	uint64_t failed_us; /* of the last */
+	bool securing;       /* its TLS handshake is in progress */
+	unsigned failures;   /* in a row */
+	uint64_t down_us;    /* of the first of them */
+	uint64_t failed_us;  /* of the last */
+	uint64_t dialled_us; /* when the last attempt to connect began */
 	struct timer timer;
 	uint8_t nonce[CL_NONCE];
 	uint64_t next_request;

@@ -268,6 +268,20 @@ gw_peer_redial(struct gw_peer *p, uint8_t *dials)
 	return true;
 }
 
+/* A node that is back has usually accepted a connection by then. */
+#define RETURN_US 200000u
+
+bool
+gw_peer_may_return(struct gw_peer *p, uint64_t since_us)
+{
+	const struct gw_link *l = &p->links[GW_LANE_SHORT];
+
+	if (l->failed_us + p->all->conf.backoff_min_us < since_us)
+		(void)gw_peer_redial(p, &(uint8_t){0});
+	return l->state != GW_LINK_UP && l->conn &&
+	       world_mono_us(p->all->world) < l->dialled_us + RETURN_US;
+}
+
 void
 gw_link_want(struct gw_link *l)
 {
@@ -277,6 +291,7 @@ gw_link_want(struct gw_link *l)
 	if (l->state != GW_LINK_IDLE)
 		return;
 	arena_reset(all->in);
+	l->dialled_us = world_mono_us(all->world);
 	l->credentials = cl_credentials_begin(all->world);
 	e = net_connect(all->world, all->in,
 	    cl_dial_begin(&l->dial, &all->router, all->in, l->peer->addr),

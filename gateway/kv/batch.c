@@ -140,7 +140,8 @@ add_proposals(struct round *r, const struct gw_group *g)
 }
 
 /* The proposal has applied nothing, and its other rows stay pending. The reply
- * to a retry may name no row; each is then proposed alone. */
+ * to a retry may name no row; each is then proposed alone, and one that must be
+ * compared is proposed until a reply shows the stored row. */
 static struct err *
 mark_false(const struct round *r, const struct gw_proposal *p,
     const struct gw_routed *rows)
@@ -156,7 +157,8 @@ mark_false(const struct round *r, const struct gw_proposal *p,
 		    map_get(named, p->msg.writes[i].key);
 
 		row->alone = !p->answer->n_rows;
-		if (row->alone ? p->msg.n_writes == 1 : there != NULL)
+		if (row->alone ? p->msg.n_writes == 1 && !row->compares
+			       : there != NULL)
 			row->state = GW_ROW_FALSE;
 		row->differs =
 		    there && !str_eq(str_skip(there->value, CL_ROW_HEADER),

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "expr/func.h"
 #include "expr/table.h"
+#include "gateway/kv/batch.h"
 #include "gateway/kv/change_row.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
@@ -893,7 +894,36 @@ a_thousand_rows_of_a_statement_share_a_block(void)
 	bench_run(1, NULL, hidden_body);
 }
 
+static void
+compared_after_retry_body(struct bench *b)
+{
+	const struct cl_table *t = bench_table(b);
+	struct val vals[] = {val_int(EX_INT8, 1), val_str(EX_TEXT, STR("new"))};
+	struct gw_batch_row row = {.table = t,
+	    .pk = bench_key(b, t, 1),
+	    .cond = CL_COND_ABSENT,
+	    .compares = true};
+	struct buf value;
+
+	buf_init(&value, b->arena);
+	MUST(!ex_table_row(b->arena, t, vals, SIZE_MAX, &value));
+	row.value = buf_view(&value);
+	MUST(!bench_insert(b, t, 1, 1));
+	b->store.nodes[0]->cut_answers = 1;
+	CHECK(!gw_batch_rows_write(&b->stmt, b->arena, &row, 1));
+	CHECK(b->store.nodes[0]->n_resent == 1);
+	CHECK(row.state == GW_ROW_FALSE && row.differs);
+}
+
+static void
+a_taken_key_is_compared_although_a_reply_was_lost(void)
+{
+	bench_run(1, NULL, compared_after_retry_body);
+}
+
 CU_MAIN("source",
+    {"a_taken_key_is_compared_although_a_reply_was_lost",
+	a_taken_key_is_compared_although_a_reply_was_lost},
     {"written_rows_are_read_by_key", written_rows_are_read_by_key},
     {"a_node_may_answer_a_read_in_parts", a_node_may_answer_a_read_in_parts},
     {"each_row_of_an_insert_has_its_own_result",

@@ -544,9 +544,11 @@ leads_catalog(const struct second *s)
 	return !st_catalog_fresh(s->node, nr.r.arena, false);
 }
 
-/* The first of three voters, whom a node without a vote asks first. */
+/* The first of three voters, whom a node without a vote asks first. A node
+ * that `restarts` has never heard that voter, so its links report no silence.
+ */
 static void
-silent_voter(struct rig *r)
+pass_silent_voter(struct rig *r, bool restarts)
 {
 	struct second a, b, c;
 	int fd, failed = 0;
@@ -561,11 +563,16 @@ silent_voter(struct rig *r)
 	await_voters(c.node, 4);
 	send_away(4);
 	await_voters(c.node, 3);
+	if (restarts)
+		stop_second(&c);
 	nr_node_stop(&nr);
 	fd = listen_in_silence(nr.conf.listen);
 	for (int i = 0; i < 30000 && !leads_catalog(&a) && !leads_catalog(&b);
 	     i++)
 		rig_sleep(r, 1000);
+	if (restarts)
+		start_second(&c, "fourth", true);
+	MUST(c.told.ready);
 	/* One try finds out; another may meet an election. */
 	for (int i = 0; i < 20 && failed <= 2; i++)
 		failed += st_catalog_fresh(c.node, r->arena, true) != NULL;
@@ -577,9 +584,22 @@ silent_voter(struct rig *r)
 }
 
 static void
+silent_voter(struct rig *r)
+{
+	pass_silent_voter(r, false);
+}
+
+static void
+unheard_voter(struct rig *r)
+{
+	pass_silent_voter(r, true);
+}
+
+static void
 a_silent_voter_does_not_hide_the_catalog(void)
 {
 	on_cluster(silent_voter);
+	on_cluster(unheard_voter);
 }
 
 /* The quickest of some answers: a busy machine may delay one of them. */

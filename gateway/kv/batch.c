@@ -1,5 +1,6 @@
 #include "gateway/kv/batch.h"
 
+#include "cluster/entry_table.h"
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/kv/parts.h"
@@ -172,7 +173,8 @@ mark_false(const struct round *r, const struct gw_proposal *p,
 }
 
 /* Whether the proposal is stale only because rows are in another group now.
- * They stay pending, and the next round routes them again. */
+ * They stay pending, and the next round routes them again. A batch maintains no
+ * entry table or journal, so no round could write a table that has got one. */
 static bool
 has_moved(const struct round *r, const struct gw_proposal *p,
     const struct gw_routed *rows)
@@ -183,10 +185,13 @@ has_moved(const struct round *r, const struct gw_proposal *p,
 	    world_mono_us(r->stmt->worker->world) >= r->stmt->deadline_us)
 		return false;
 	for (uint32_t i = 0; i < p->msg.n_writes; i++) {
-		const struct cl_table *t = schema_of(row_of(r, &rows[i]));
+		const struct gw_batch_row *row = row_of(r, &rows[i]);
+		const struct cl_table *t = schema_of(row);
 		const struct cl_table *current = cl_catalog_table(now, t->id);
 
-		if (!current || current->version != t->version)
+		if (!current || current->version != t->version ||
+		    (t == row->table && t->version &&
+			cl_schema_duties(now, t->id, UINT32_MAX)))
 			return false;
 	}
 	return true;

@@ -1,8 +1,10 @@
 #!/usr/bin/python3
 """Indexes with entry tables: what their queries cost and return, and that their
 creation and removal disturb no session."""
+import contextlib
 import re
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
@@ -210,6 +212,43 @@ def schema_changes_and_all_kinds_of_writes_keep_the_entries() -> None:
         agrees("altered")
     cluster.query("alter table altered drop a")
     cluster.query("insert into altered values (0)")
+
+
+@contextlib.contextmanager
+def waiting_batch(table: str):
+    """A write that is not atomic waits for a row during the block."""
+    holder = cluster.connect().cursor()
+    holder.execute(f"begin; select from {table} where id = 50 for update")
+    with ThreadPoolExecutor() as pool, contextlib.closing(holder.connection):
+        update = pool.submit(
+            cluster.query,
+            f"update {table} set a = -a where id % 50 = 0",
+            options="-c skaidb.statement_atomicity=off",
+        )
+        wait_for(
+            lambda: cluster.query("select from pg_locks where not granted"),
+            60,
+            "the update waits",
+        )
+        yield
+        holder.execute("commit")
+        update.result()
+    equal(cluster.query(f"select count(*) from {table} where a < 0"), [(60,)])
+
+
+@claim
+def a_waiting_batch_survives_a_new_entry_table_or_slot() -> None:
+    set_limit(NODES)
+    make("batched")
+    cluster.query("create index on batched (a)")
+    with waiting_batch("batched"):
+        set_limit(5)
+        await_entries("batched")
+    agrees("batched")
+    make("published")
+    with waiting_batch("published"):
+        cluster.query("select pg_create_logical_replication_slot('late', 'pgoutput')")
+    cluster.query("select pg_drop_replication_slot('late')")
 
 
 @claim

@@ -33,9 +33,10 @@
 /* Programs with a storage engine use jemalloc, which reads this variable. Its
  * own thread returns free pages to the system, also while the program is idle.
  * Large blocks are reused like all others, which spares page faults.
+ * Free pages count against the memory bound, so they stay only briefly.
  */
 #define MALLOC_CONF                                                            \
-	"background_thread:true,max_background_threads:1,dirty_decay_ms:2000," \
+	"background_thread:true,max_background_threads:1,dirty_decay_ms:500,"  \
 	"oversize_threshold:0"
 const char *malloc_conf = MALLOC_CONF;
 

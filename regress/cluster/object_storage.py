@@ -361,6 +361,9 @@ def the_nodes_write_a_backup_and_it_outlasts_one_of_them():
                                 **keys) as cluster:
         cluster.wait_voters(3)
         cluster.wait_replicas(3)
+        # Nodes write only large tables, and a size is the mean of the replicas'.
+        wait_for(lambda: any(12000 in row for row in cluster.query("show tables")),
+                 60, "all replicas have the rows")
         rows = cluster.query(SUM)
         running = start("canceled")
         equal(cluster.query("select skaidb.cancel_job(id) from skaidb.jobs "

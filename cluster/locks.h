@@ -70,6 +70,20 @@ cl_mode_is_leased(enum cl_table_mode mode)
 	return mode < CL_SCHEMA_CHANGE;
 }
 
+static inline bool
+cl_row_lock_excludes(enum cl_row_lock a, enum cl_row_lock b)
+{
+	enum { PASS, WAIT };
+	static const bool cells[][CL_ROW_UPDATE + 1] = {
+#define ROW_LOCK(mode, key_share, share, no_key_update, update, text)          \
+	[CL_ROW_##mode] = {key_share, share, no_key_update, update},
+#include "cluster/row_locks.def"
+#undef ROW_LOCK
+	};
+
+	return cells[a][b];
+}
+
 /* Whether a change of the index's columns conflicts with FOR KEY SHARE. */
 static inline bool
 cl_index_is_key(const struct cl_index *x)

@@ -240,24 +240,13 @@ enum cl_refusal {
 };
 
 /* What a lock on a row is good for, as in PostgreSQL (its manual, "Row-Level
- * Locks"): each excludes what cl_row_lock_excludes says, and all that a weaker
- * one does. */
+ * Locks"): their conflicts are in row_locks.def. */
 enum cl_row_lock {
 	CL_ROW_KEY_SHARE = 0, /* to rely on its key, as a foreign key does */
 	CL_ROW_SHARE = 1,     /* to rely on all of it */
 	CL_ROW_NO_KEY_UPDATE = 2, /* to change it, but no unique key of it */
 	CL_ROW_UPDATE = 3         /* to do anything */
 };
-/*                 KEY SHARE   SHARE   NO KEY UPDATE   UPDATE
- *  KEY SHARE                                            x
- *  SHARE                                    x           x
- *  NO KEY UPDATE                x           x           x
- *  UPDATE             x         x           x           x   */
-static inline bool
-cl_row_lock_excludes(enum cl_row_lock a, enum cl_row_lock b)
-{
-	return (int)a + (int)b >= CL_ROW_UPDATE;
-}
 
 /* What a key has now, compared with an earlier time. */
 enum cl_occupant {

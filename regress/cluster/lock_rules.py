@@ -1,6 +1,7 @@
 #!/usr/bin/python3
-"""Runs every cell of gateway/lock/rules.def with two sessions on two gateways, and on
-PostgreSQL; and the manual's examples of locks. --table prints the manual's table."""
+"""Runs every cell of gateway/lock/rules.def and cluster/row_locks.def with two sessions
+on two gateways, and on PostgreSQL; and the manual's examples of locks. --table prints
+the manual's tables."""
 import concurrent.futures
 import re
 import sys
@@ -49,24 +50,47 @@ CHANGES = {
     **{"LOCKS_" + mode.replace(" ", "_"): ("t", f"begin; lock t in {mode} mode; commit")
        for mode in ("SHARE", "SHARE ROW EXCLUSIVE", "EXCLUSIVE", "ACCESS EXCLUSIVE")},
 }
+ROW_SCHEMA = """
+    drop schema public cascade; create schema public;
+    create table t (id int primary key, code int unique, n int);
+    insert into t values (1, 1, 1); create table child (id int references t)"""
+# By mode of row locks: the other statements that take it.
+ROW_LOCKERS = {
+    "KEY_SHARE": ("insert into child values (1)",),
+    "SHARE": (),
+    "NO_KEY_UPDATE": ("update t set n = 2", "update t set id = id, code = code"),
+    "UPDATE": ("delete from t", "update t set id = 2", "update t set code = 2"),
+}
 WORDS = {"WAIT": "waits", "PASS": "passes", "LESS": "passes *", "MORE": "waits *"}
 pool = concurrent.futures.ThreadPoolExecutor(2)
 
 
-def rules():
-    """Yields the kind, the cells and the text of each rule that the manual lists."""
-    source = (TOP / "gateway/lock/rules.def").read_text("utf-8")
-    for fields, text in re.findall(r'^RULE\(([^"]*)"([^"]*)"\)', source, re.M):
-        kind, *cells = (field.strip() for field in fields.split(","))
-        if text:
-            yield kind, cells[:len(USERS)], text
+def read_rules(path, columns):
+    """Returns the kind, the cells and the text of each rule that the manual lists."""
+    found = re.findall(r'^\w+\((\w+),([^"]*)"([^"]*)"\)',
+                       (TOP / path).read_text("utf-8"), re.M)
+    return [(kind, re.findall(r"\w+", cells)[:columns], text)
+            for kind, cells, text in found if text]
 
 
-def table():
-    rows = [["statement", *(heading for heading, _ in USERS)]]
-    rows += [[text, *(WORDS[cell] for cell in cells)] for _, cells, text in rules()]
+RULES = read_rules("gateway/lock/rules.def", len(USERS))
+ROW_RULES = read_rules("cluster/row_locks.def", len(ROW_LOCKERS))
+
+
+def clause(mode):
+    return "FOR " + mode.replace("_", " ")
+
+
+def table(headings, rules):
+    rows = [["statement", *headings]]
+    rows += [[text, *(WORDS[cell] for cell in cells)] for _, cells, text in rules]
     lines = ["| " + " | ".join(row) + " |" for row in rows]
     return "\n".join([lines[0], "|---" * len(rows[0]) + "|", *lines[1:]])
+
+
+def tables():
+    return (table(map(clause, ROW_LOCKERS), ROW_RULES),
+            table((heading for heading, _ in USERS), RULES))
 
 
 def answer(cursor, sql):
@@ -115,7 +139,7 @@ def run_examples(a, b):
 
 def run_cells(owner, user, waiting):
     wrong = []
-    for kind, cells, _ in rules():
+    for kind, cells, _ in RULES:
         relation, *changes = CHANGES[kind]
         for cell, (heading, use) in zip(cells, USERS):
             wrong += [(change, heading, cell) for change in changes
@@ -124,11 +148,35 @@ def run_cells(owner, user, waiting):
     equal(wrong, [])
 
 
+def lockers(mode):
+    return ("select from t " + clause(mode), *ROW_LOCKERS[mode])
+
+
+def waits_for_row(first, second, held, wanted):
+    first.execute("begin;" + held)
+    second.execute("begin")
+    done = start(second, wanted, first)
+    waited = not done.done()
+    first.execute("rollback")
+    equal((done.result(), answer(second, "rollback")), ("", ""), wanted)
+    return waited
+
+
+def run_row_cells(first, second):
+    equal([mode for mode, _, _ in ROW_RULES], list(ROW_LOCKERS))
+    first.execute(ROW_SCHEMA)
+    equal([(held, wanted, cell) for mode, cells, _ in ROW_RULES
+           for cell, other in zip(cells, ROW_LOCKERS)
+           for held in lockers(other) for wanted in lockers(mode)
+           if waits_for_row(first, second, held, wanted) != (cell == "WAIT")], [])
+
+
 @claim
 def skaidb_waits_as_the_rules_say():
     with Cluster(nodes=1, gateways=2) as cluster:
         run_examples(cluster.connect(0), cluster.connect(1))
         run_cells(cluster.connect(0), cluster.connect(1), ("WAIT", "MORE"))
+        run_row_cells(cluster.connect(0).cursor(), cluster.connect(1).cursor())
 
 
 @claim
@@ -136,6 +184,7 @@ def postgresql_differs_only_in_the_marked_cells():
     with Postgres("fsync = off") as server:
         run_examples(server.connect(), server.connect())
         run_cells(server.connect(), server.connect(), ("WAIT", "LESS"))
+        run_row_cells(server.connect().cursor(), server.connect().cursor())
 
 
 @claim
@@ -154,12 +203,12 @@ def the_retry_loop_applies_a_transaction_once():
 
 
 @claim
-def the_manual_has_the_table():
-    check(table() in page_text("locks"),
-          "replace it by the output of regress/cluster/lock_rules.py --table")
+def the_manual_has_the_tables():
+    check(all(text in page_text("locks") for text in tables()),
+          "replace them by the output of regress/cluster/lock_rules.py --table")
 
 
 if sys.argv[1:] == ["--table"]:
-    print(table())
+    print(*tables(), sep="\n\n")
 else:
     main()

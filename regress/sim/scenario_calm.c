@@ -1,6 +1,7 @@
 /* Clients that never retry hold locks of all modes, while shards split, merge
  * and move, nodes restart, leave and join, and backups and repairs run.
  * regress/cluster/calm.py does the same with real processes. */
+#include "cluster/locks.h"
 #include "cluster/transfer.h"
 #include "regress/sim/backup_job.h"
 #include "regress/sim/scenarios.h"

@@ -7,6 +7,7 @@
 
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "cluster/locks.h"
 
 #define BUCKETS_MIN 16u
 #define LOOK_MAX    100000u /* wants, by who lists them */

@@ -190,6 +190,42 @@ cl_pending_is_open(const struct cl_catalog *c, uint32_t txn)
 	return cl_pending_read(cl_find(c, CL_PENDING, txn), &p) && !p.decision;
 }
 
+/* ---- blockers ---- */
+
+/* No statement lowers any term of the strength, unless it is undone. */
+struct cl_blocker
+cl_hold_blocker(const struct cl_hold *h)
+{
+	uint32_t on_rows = h->passive ? 0 : h->lockable ? 1 : 2;
+
+	return (struct cl_blocker){h->txn, h->id,
+	    on_rows + h->n_names + h->n_uses + h->dropped + !h->minor};
+}
+
+struct cl_blocker
+cl_blocker_at(const struct cl_catalog *c, uint32_t id)
+{
+	struct arena *a = arena_new(NULL, "hold");
+	struct cl_blocker b = {0};
+	struct cl_hold h;
+
+	if (cl_hold_read(a, cl_find(c, CL_HOLD, id), &h))
+		b = cl_hold_blocker(&h);
+	arena_free(a);
+	return b;
+}
+
+bool
+cl_blocker_is_lifted(const struct cl_catalog *c, struct cl_blocker b)
+{
+	struct cl_blocker now;
+
+	if (!b.hold || !cl_pending_is_open(c, b.txn))
+		return false;
+	now = cl_blocker_at(c, b.hold);
+	return now.txn != b.txn || now.strength < b.strength;
+}
+
 /* ---- finding holds ---- */
 
 /* A container has its name before its contents, and is dropped after them.

@@ -66,6 +66,13 @@ struct cl_hold {
 	const uint32_t *uses;
 };
 
+/* An uncommitted schema change that a statement has to wait for. */
+struct cl_blocker {
+	uint32_t txn;  /* 0: there is none */
+	uint32_t hold; /* 0: only the end of the transaction helps */
+	uint32_t strength;
+};
+
 /* The records as catalog objects, in `a`. */
 struct cl_object cl_pending_object(struct arena *a, const struct cl_pending *p);
 struct cl_object cl_hold_object(struct arena *a, const struct cl_hold *h);
@@ -82,6 +89,13 @@ bool cl_pending_find(const struct cl_catalog *c, const uint8_t outcome[16],
 
 /* Whether the transaction has a record without a decision. */
 bool cl_pending_is_open(const struct cl_catalog *c, uint32_t txn);
+
+struct cl_blocker cl_hold_blocker(const struct cl_hold *h);
+/* The same for the hold on an object, if it has one. */
+struct cl_blocker cl_blocker_at(const struct cl_catalog *c, uint32_t id);
+/* Whether ROLLBACK TO has removed or weakened the hold of a transaction that
+ * goes on. */
+bool cl_blocker_is_lifted(const struct cl_catalog *c, struct cl_blocker b);
 
 /* Holds are released in ascending steps, and stored in descending ones. Every
  * stored catalog in between is then one that the nodes can serve. */

@@ -6,7 +6,7 @@
 
 struct search {
 	uint32_t table;
-	uint32_t blocker;
+	struct cl_blocker blocker;
 };
 
 static struct err *
@@ -40,10 +40,10 @@ await_locks(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 struct err *
 gw_await_table(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 {
-	struct search x = {t->id, 0};
+	struct search x = {.table = t->id};
 
 	TRY(gw_change_run(s, a, find_blocker, &x));
-	if (x.blocker)
+	if (x.blocker.txn)
 		TRY(gw_pending_await(s, a, x.blocker));
 	return await_locks(s, a, t);
 }

@@ -94,7 +94,7 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 	struct cl_propose m = {.placement = 0};
 	struct gw_claims claims = {0};
 	struct gw_fenced_drops drops;
-	uint32_t blocker;
+	struct cl_blocker blocker;
 	struct err *e;
 
 	if (!ch->apart)
@@ -111,7 +111,7 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 	if (!ch->unchecked)
 		claims = gw_claims_of(ch);
 	blocker = gw_claims_blocker(ch, &claims);
-	if (blocker) {
+	if (blocker.txn) {
 		*result = DECIDE_AGAIN;
 		gw_change_unlock(own);
 		gw_pending_unreserve(ch->stmt->pending);

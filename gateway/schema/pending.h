@@ -4,6 +4,7 @@
 #ifndef GATEWAY_SCHEMA_PENDING_H
 #define GATEWAY_SCHEMA_PENDING_H
 
+#include "cluster/pending.h"
 #include "gateway/txn/overlay_view.h"
 #include "gateway/worker/stmt.h"
 #include "sql/sql.h"
@@ -118,9 +119,10 @@ void gw_pending_note_load(struct gw_pending *p);
 
 /* ---- the transactions of other sessions ---- */
 
-/* Waits until the transaction with this CL_PENDING record has ended, and
- * completes or undoes it if its own gateway did not. */
-struct err *gw_pending_await(struct gw_stmt *s, struct arena *a, uint32_t txn);
+/* Waits until the blocker is lifted or its transaction has ended. Completes or
+ * undoes the transaction if its own gateway did not. */
+struct err *gw_pending_await(
+    struct gw_stmt *s, struct arena *a, struct cl_blocker by);
 /* Before a statement is planned: publishes the changes of transactions whose
  * rows are committed, and has abandoned transactions cleaned up. Returns false
  * if such changes may still be unpublished. */

@@ -32,8 +32,8 @@ struct gw_claims gw_claims_of(struct gw_change *ch);
 /* Adds the names that an object takes and the objects that it needs. */
 void gw_hold_note(struct arena *a, const struct cl_catalog *c,
     const struct cl_object *o, struct cl_hold *h);
-/* Another transaction that is in the way of the change, or 0. */
-uint32_t gw_claims_blocker(
+/* Another transaction that is in the way of the change, if any. */
+struct cl_blocker gw_claims_blocker(
     struct gw_change *ch, const struct gw_claims *claims);
 
 /* ---- pending_stage.c ---- */

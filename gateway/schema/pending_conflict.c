@@ -224,42 +224,44 @@ struct rival {
 	struct arena *arena;
 	const struct cl_catalog *stored;
 	struct cl_pending record;
+	struct cl_hold hold; /* the last one that was looked up */
 };
 
 static bool
-holds_object(const struct rival *r, uint32_t id, struct cl_hold *h)
+holds_object(struct rival *r, uint32_t id)
 {
-	return cl_hold_read(r->arena, cl_find(r->stored, CL_HOLD, id), h) &&
-	       h->txn == r->record.id;
+	return cl_hold_read(
+		   r->arena, cl_find(r->stored, CL_HOLD, id), &r->hold) &&
+	       r->hold.txn == r->record.id;
 }
 
 static bool
-holds_name(const struct rival *r, struct str name)
+holds_name(struct rival *r, struct str name)
 {
 	uint32_t key = cl_hold_name_key(r->record.id, name);
-	struct cl_hold h;
+	struct cl_hold *h = &r->hold;
 	size_t at = 0;
 
 	while (cl_hold_read(
-	    r->arena, cl_linked(r->stored, CL_LINK_HELD_NAMES, key, &at), &h))
-		for (uint32_t i = 0; i < h.n_names; i++)
-			if (h.txn == r->record.id && str_eq(h.names[i], name))
+	    r->arena, cl_linked(r->stored, CL_LINK_HELD_NAMES, key, &at), h))
+		for (uint32_t i = 0; i < h->n_names; i++)
+			if (h->txn == r->record.id && str_eq(h->names[i], name))
 				return !mutate("ddl_names_unheld");
 	return false;
 }
 
 /* Within one transaction, different ids have different keys. */
 static bool
-needs_object(const struct rival *r, const struct cl_object *o, bool minor)
+needs_object(struct rival *r, const struct cl_object *o, bool minor)
 {
 	uint32_t key = cl_hold_use_key(r->record.id, o->id);
-	struct cl_hold h;
+	struct cl_hold *h = &r->hold;
 	size_t at = 0;
 
 	while (cl_hold_read(
-	    r->arena, cl_linked(r->stored, CL_LINK_HELD_USES, key, &at), &h))
-		if (h.txn == r->record.id &&
-		    !(minor && gw_tolerates_minor(h.kind, o->kind)))
+	    r->arena, cl_linked(r->stored, CL_LINK_HELD_USES, key, &at), h))
+		if (h->txn == r->record.id &&
+		    !(minor && gw_tolerates_minor(h->kind, o->kind)))
 			return true;
 	return false;
 }
@@ -267,28 +269,27 @@ needs_object(const struct rival *r, const struct cl_object *o, bool minor)
 /* Until the holds of a published transaction are released, the stored catalog
  * has names and contents of containers that no view shows. */
 static bool
-meets_remains(const struct rival *r, const struct cl_object *o)
+meets_remains(struct rival *r, const struct cl_object *o)
 {
 	const struct cl_object *other = gw_namesake(r->stored, o);
-	struct cl_hold h;
 
-	return (other && holds_object(r, other->id, &h)) ||
+	return (other && holds_object(r, other->id)) ||
 	       (o->deleted && !disturbs_users(o->kind, false));
 }
 
 /* `wanted` has the names and needs of the changed object `o`. */
 static bool
-conflicts(const struct rival *r, const struct cl_object *o,
-    const struct cl_hold *wanted)
+conflicts(
+    struct rival *r, const struct cl_object *o, const struct cl_hold *wanted)
 {
 	bool published = r->record.decision == CL_PUBLISHED;
-	struct cl_hold h;
+	const struct cl_hold *h = &r->hold;
 
 	for (uint32_t i = 0; i < wanted->n_uses; i++)
-		if (holds_object(r, wanted->uses[i], &h) &&
-		    (published ||
-			(disturbs_users(h.kind, h.dropped) &&
-			    !(h.minor && gw_tolerates_minor(o->kind, h.kind)))))
+		if (holds_object(r, wanted->uses[i]) &&
+		    (published || (disturbs_users(h->kind, h->dropped) &&
+				      !(h->minor && gw_tolerates_minor(
+							o->kind, h->kind)))))
 			return true;
 	for (uint32_t i = 0; i < wanted->n_names; i++)
 		if (holds_name(r, wanted->names[i]))
@@ -312,12 +313,12 @@ wanted_by(struct gw_change *ch, const struct gw_claims *claims)
 	return all;
 }
 
-uint32_t
+struct cl_blocker
 gw_claims_blocker(struct gw_change *ch, const struct gw_claims *claims)
 {
 	const struct gw_pending *own = ch->stmt->pending;
 	struct rival r = {.arena = ch->own, .stored = ch->stored};
-	struct cl_hold *wanted = NULL, h;
+	struct cl_hold *wanted = NULL;
 	const struct cl_object *o;
 	size_t at = 0;
 
@@ -333,11 +334,13 @@ gw_claims_blocker(struct gw_change *ch, const struct gw_claims *claims)
 		for (uint32_t i = 0; i < claims->n; i++) {
 			const struct gw_claim *c = &claims->items[i];
 
-			if (holds_object(&r, c->after->id, &h) ||
+			if (holds_object(&r, c->after->id) ||
 			    (wanted && c->changed &&
 				conflicts(&r, c->after, &wanted[i])))
-				return o->id;
+				return r.record.decision
+					   ? (struct cl_blocker){.txn = o->id}
+					   : cl_hold_blocker(&r.hold);
 		}
 	}
-	return 0;
+	return (struct cl_blocker){0};
 }

@@ -1,6 +1,7 @@
 /* What sessions do about the uncommitted schema changes of others: wait for
  * them, and publish or undo those that their own gateway has left behind. */
 #include "base/fiber.h"
+#include "gateway/schema/blocker_wait.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/txn/outcome.h"
 #include "gateway/worker/worker.h"
@@ -17,6 +18,12 @@ find(const struct gw_worker *w, uint32_t txn, struct cl_pending *out)
 {
 	return cl_pending_read(
 	    cl_find(gw_catalog_now(w->catalog), CL_PENDING, txn), out);
+}
+
+static bool
+is_lifted(const struct gw_worker *w, struct cl_blocker by)
+{
+	return cl_blocker_is_lifted(gw_catalog_now(w->catalog), by);
 }
 
 /* Ends the transaction as its outcome row says, unless it is running. */
@@ -36,12 +43,15 @@ resolve(struct gw_stmt *s, struct arena *a, const struct cl_pending *record)
 }
 
 static struct err *
-await_once(struct gw_stmt *s, struct arena *a, const struct cl_pending *record)
+await_once(struct gw_stmt *s, struct arena *a, const struct cl_pending *record,
+    struct cl_blocker by)
 {
 	struct gw_worker *w = s->worker;
 	struct cl_pending still;
 
-	TRY(gw_outcome_await(s, a, record->outcome));
+	TRY(gw_blocker_await(s, a, record->outcome, by));
+	if (is_lifted(w, by))
+		return gw_stmt_check(s, a);
 	(void)gw_catalog_confirm(w->catalog, s->deadline_us);
 	if (cl_pending_is_open(gw_catalog_now(w->catalog), record->id))
 		TRY(resolve(s, a, record));
@@ -53,18 +63,19 @@ await_once(struct gw_stmt *s, struct arena *a, const struct cl_pending *record)
 }
 
 struct err *
-gw_pending_await(struct gw_stmt *s, struct arena *a, uint32_t txn)
+gw_pending_await(struct gw_stmt *s, struct arena *a, struct cl_blocker by)
 {
 	struct cl_pending record;
 	struct err *e = NULL;
 
-	while (!e && find(s->worker, txn, &record)) {
+	while (!e && find(s->worker, by.txn, &record) &&
+	       !is_lifted(s->worker, by)) {
 		struct arena *own = arena_new(a, "schema wait");
 
 		/* It releases the holds of an abandoned large transaction. */
 		if (record.decision)
 			start_sweeper(s->worker);
-		e = await_once(s, own, &record);
+		e = await_once(s, own, &record, by);
 		if (e)
 			e = err_copy(a, e);
 		arena_free(own);

@@ -82,13 +82,13 @@ has_taken_step(const struct gw_stmt *s)
 }
 
 struct err *
-gw_rebind_await(struct gw_change *ch, uint32_t txn)
+gw_rebind_await(struct gw_change *ch, struct cl_blocker by)
 {
 	struct gw_stmt *s = ch->stmt;
 	struct gw_rebind *r =
 	    s->pending ? gw_rebind_enter(s->pending, NULL) : NULL;
 	bool unchanged = !s->ops->changed_catalog;
-	struct err *e = gw_pending_await(s, ch->arena, txn);
+	struct err *e = gw_pending_await(s, ch->arena, by);
 
 	if (r) {
 		r->only_helped |= unchanged && s->ops->changed_catalog;
@@ -129,12 +129,12 @@ gw_rebind_unchanged(struct gw_change *ch, uint32_t table)
 {
 	const struct gw_stmt *s = ch->stmt;
 	struct comparing c = {.ch = ch, .only_names = true};
-	uint32_t holder = gw_view_holder(s->view, s->worker, ch->own, table);
 
 	if (!gw_pending_awaits_users(s))
 		return NULL;
-	if (holder) {
-		TRY(gw_rebind_await(ch, holder));
+	if (gw_view_holder(s->view, s->worker, ch->own, table)) {
+		TRY(gw_rebind_await(ch,
+		    cl_blocker_at(gw_catalog_now(s->worker->catalog), table)));
 		ch->waited = true;
 		return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
 		    "the table has just been changed");

@@ -5,6 +5,7 @@
 #ifndef GATEWAY_SCHEMA_REBIND_H
 #define GATEWAY_SCHEMA_REBIND_H
 
+#include "cluster/pending.h"
 #include "gateway/worker/stmt.h"
 
 struct gw_change;
@@ -25,7 +26,7 @@ struct gw_rebind {
 struct gw_rebind *gw_rebind_enter(struct gw_pending *p, struct gw_rebind *r);
 /* As gw_pending_await, which may publish or undo the other transaction. That is
  * no step of this statement. */
-struct err *gw_rebind_await(struct gw_change *ch, uint32_t txn);
+struct err *gw_rebind_await(struct gw_change *ch, struct cl_blocker by);
 /* The statement has made a change that takes effect at once. */
 void gw_rebind_note_final(const struct gw_stmt *s);
 /* Returns an error if the statement has to restart. */

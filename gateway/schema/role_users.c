@@ -7,8 +7,8 @@
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 
-/* Returns the other transaction that has dropped the role, or 0. */
-static uint32_t
+/* Returns the other transaction that has dropped the role, if any. */
+static struct cl_blocker
 dropper_of(const struct gw_stmt *s, struct arena *a, uint32_t role)
 {
 	struct cl_hold h;
@@ -17,8 +17,8 @@ dropper_of(const struct gw_stmt *s, struct arena *a, uint32_t role)
 		   cl_find(gw_catalog_now(s->worker->catalog), CL_HOLD, role),
 		   &h) &&
 		       h.dropped && h.txn != s->view->txn
-		   ? h.txn
-		   : 0;
+		   ? cl_hold_blocker(&h)
+		   : (struct cl_blocker){0};
 }
 
 /* The use counts as a load, because the statement cannot restart, and so DROP
@@ -27,15 +27,15 @@ struct err *
 gw_role_use(struct gw_stmt *s, struct arena *a, uint32_t role)
 {
 	struct gw_uses *uses = s->view->uses;
-	uint32_t txn;
+	struct cl_blocker by;
 
 	if (role < CL_ID_FIRST)
 		return NULL;
 	if (gw_gates_stop(uses, role, GW_TO_WRITE))
 		TRY(gw_gates_await(uses, s, a, role, GW_TO_WRITE));
 	(void)gw_uses_add(uses, role, GW_TO_WRITE | GW_TO_LOAD);
-	while ((txn = dropper_of(s, a, role)))
-		TRY(gw_pending_await(s, a, txn));
+	while ((by = dropper_of(s, a, role)).txn)
+		TRY(gw_pending_await(s, a, by));
 	if (cl_catalog_role(gw_view_now(s->view, s->worker), role))
 		return NULL;
 	return ERR(a, ERRCODE_UNDEFINED_OBJECT,

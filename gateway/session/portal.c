@@ -549,7 +549,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 	for (;; p->run->restarts++) {
 		struct err *e = open_once(s, p);
 		const struct gw_snapshot *snap = p->run->snapshot;
-		uint32_t blocker;
+		struct cl_blocker blocker;
 
 		if (!e || !(p->st->for_cursor || p->run->is_cursor) ||
 		    p->plan->prepared->utility || p->plan->prepared->writes ||
@@ -559,9 +559,8 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 			return e;
 		p->run->definitions = NULL;
 		p->run->opened = p->stmt.stale = false;
-		blocker = gw_pending_view(s->pending)->blocker;
-		gw_pending_view(s->pending)->blocker = 0;
-		if (blocker)
+		blocker = gw_view_take_blocker(gw_pending_view(s->pending));
+		if (blocker.txn)
 			TRY(gw_pending_await(&p->stmt, p->arena, blocker));
 	}
 }

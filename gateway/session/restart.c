@@ -80,7 +80,7 @@ release_rows(struct gw_stmt *stmt, uint32_t locks_before)
 
 /* Waits for a schema change, which may need the statement's locked rows. */
 static struct err *
-await_blocker(struct gw_portal *p, struct restart *r, uint32_t blocker)
+await_blocker(struct gw_portal *p, struct restart *r, struct cl_blocker blocker)
 {
 	struct gw_stmt *stmt = &r->doer->stmt;
 
@@ -226,11 +226,11 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 {
 	struct gw_session *s = p->session;
 	struct gw_stmt *stmt = &r->doer->stmt;
-	uint32_t blocker = gw_pending_view(s->pending)->blocker;
+	struct cl_blocker blocker =
+	    gw_view_take_blocker(gw_pending_view(s->pending));
 	uint32_t gated = gw_uses_take_gated(s->relations);
 	enum gw_restart_cause cause;
 
-	gw_pending_view(s->pending)->blocker = 0;
 	if (r->assumed_wrongly)
 		return NULL;
 	/* Another attempt would get the same answers. */
@@ -245,7 +245,7 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 		release_rows(stmt, r->locks);
 		r->tries = 0;
 	}
-	cause = find_cause(p, r, gated != 0, blocker != 0);
+	cause = find_cause(p, r, gated != 0, blocker.txn != 0);
 	if (!cause)
 		return give_up(p, stmt, e);
 	if (p->run->sent)

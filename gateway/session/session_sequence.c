@@ -300,9 +300,9 @@ drop_ahead(struct gw_session *s, struct seq_state *st)
 }
 
 /* Returns another transaction that has taken over the sequence's value and
- * changed how values are drawn, or 0. It commits the value before it publishes
- * the definition, so the end of its row lock is too early to draw. */
-static uint32_t
+ * changed how values are drawn, if any. It commits the value before it
+ * publishes the definition, so the end of its row lock is too early to draw. */
+static struct cl_blocker
 redefiner(struct gw_session *s, struct arena *a, uint32_t id)
 {
 	const struct cl_catalog *c = gw_catalog_now(s->w->catalog);
@@ -313,26 +313,27 @@ redefiner(struct gw_session *s, struct arena *a, uint32_t id)
 	if (!cl_hold_read(a, cl_find(c, CL_HOLD, id), &h) ||
 	    h.txn == gw_pending_view(s->pending)->txn ||
 	    !(after = cl_hold_image(a, c, &h, h.after)))
-		return 0;
+		return (struct cl_blocker){0};
 	q = cl_catalog_sequence(c, id);
 	to = &after->u.sequence;
 	return to->increment != q->increment || to->min != q->min ||
 		       to->max != q->max || to->cycle != q->cycle
-		   ? h.txn
-		   : 0;
+		   ? cl_hold_blocker(&h)
+		   : (struct cl_blocker){0};
 }
 
 /* Waits with the session's locks, which the statements of BEGIN ATOMIC lack. */
 static struct err *
-await_alter(struct gw_session *s, struct arena *a, uint32_t id, uint32_t txn)
+await_alter(
+    struct gw_session *s, struct arena *a, uint32_t id, struct cl_blocker by)
 {
 	const struct cl_sequence *q =
 	    cl_catalog_sequence(gw_catalog_now(s->w->catalog), id);
 	struct gw_stmt own = *s->stmt;
 
 	own.locks = s->locks ? s->locks : own.locks;
-	if (txn)
-		TRY(gw_pending_await(&own, a, txn));
+	if (by.txn)
+		TRY(gw_pending_await(&own, a, by));
 	else if (q)
 		TRY(gw_rowlocks_await_sequence(&own, a, q));
 	gw_stmt_progress(s->stmt);
@@ -344,13 +345,13 @@ draw_shared(struct gw_session *s, struct arena *a, uint32_t id, uint64_t want,
     struct gw_draw *out)
 {
 	for (;;) {
-		uint32_t txn = redefiner(s, a, id);
+		struct cl_blocker by = redefiner(s, a, id);
 		struct err *e =
-		    txn ? NULL : gw_sequence_draw(s->stmt, a, id, want, out);
+		    by.txn ? NULL : gw_sequence_draw(s->stmt, a, id, want, out);
 
-		if (!txn && !err_is(e, ERRCODE_LOCK_NOT_AVAILABLE))
+		if (!by.txn && !err_is(e, ERRCODE_LOCK_NOT_AVAILABLE))
 			return e;
-		TRY(await_alter(s, a, id, txn));
+		TRY(await_alter(s, a, id, by));
 	}
 }
 

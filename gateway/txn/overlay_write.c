@@ -61,7 +61,7 @@ may_write(struct writing *wr, const struct cl_table *t)
 	if (e && gw_overlay_count(wr->os->view, t->id, STR_NONE, STR_NONE) &&
 	    !gw_lock_only(
 		stmt, wr->os->view, gw_overlay_table(wr->os->overlay, t->id))) {
-		stmt->view->blocker = 0;
+		(void)gw_view_take_blocker(stmt->view);
 		stmt->stale = false;
 	}
 	return e;

@@ -92,16 +92,25 @@ gw_view_bars_locks(
 struct err *
 gw_view_may_write(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 {
-	uint32_t holder = gw_view_holder(
-	    s->view, s->worker, a, t->index ? t->index->table : t->id);
+	uint32_t table = t->index ? t->index->table : t->id;
 
-	if (!holder)
+	if (!gw_view_holder(s->view, s->worker, a, table))
 		return NULL;
-	s->view->blocker = holder;
+	s->view->blocker =
+	    cl_blocker_at(gw_catalog_now(s->worker->catalog), table);
 	s->stale = true;
 	return err_hint(
 	    ERR(a, ERRCODE_SERIALIZATION_FAILURE,
 		"table \"%.*s\" is being changed by another transaction",
 		STR_FMT(t->name)),
 	    "Retry the statement.");
+}
+
+struct cl_blocker
+gw_view_take_blocker(struct gw_view *v)
+{
+	struct cl_blocker b = v->blocker;
+
+	v->blocker = (struct cl_blocker){0};
+	return b;
 }

@@ -19,8 +19,7 @@ struct gw_pinned_table {
 
 struct gw_view {
 	uint32_t txn; /* whose changes it shows: a CL_PENDING record, or 0 */
-	/* The transaction whose hold made gw_view_may_write fail, or 0. */
-	uint32_t blocker;
+	struct cl_blocker blocker; /* has made gw_view_may_write fail */
 	struct cl_derived cached;
 	struct gw_uses *uses; /* of its session (lock/uses.h), or NULL */
 	struct gw_pinned_table *pinned; /* the innermost; gw_change_pin */
@@ -42,5 +41,7 @@ bool gw_view_bars_locks(
  * statement is then stale, and its view names the blocker to wait for. */
 struct err *gw_view_may_write(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* Returns that blocker, and clears it. */
+struct cl_blocker gw_view_take_blocker(struct gw_view *v);
 
 #endif

@@ -246,6 +246,44 @@ def a_locked_row_obeys_the_new_foreign_key():
 
 
 @claim
+def rollback_to_ends_the_wait_for_a_change():
+    insert, alter = "insert into other values (2, 2)", "alter table other add w int"
+    for kept, undone, waiting in (
+            ("select", alter, insert),
+            ("select", "create index on other (v)", insert),
+            ("comment on table other is 'kept'", "create index on other (v)", insert),
+            ("select", "create table new ()", "create table new (n int)"),
+            ("create table aside ()", "drop view seen", "alter view seen rename to v")):
+        owner, other = fresh(), Session()
+        owner.cur.execute(f"begin; {kept}; savepoint s; {undone}")
+        done = other.blocked(waiting, owner)
+        owner.cur.execute("rollback to s")
+        equal((undone, done.result(30), owner.run("commit")), (undone, None, None))
+
+
+@claim
+def rollback_to_keeps_the_wait_for_an_earlier_change():
+    owner, other = fresh(), Session()
+    owner.cur.execute("""
+        begin; create index on other (v); savepoint s; alter table other add w int""")
+    done = other.blocked("insert into other values (2, 2)", owner)
+    owner.cur.execute("rollback to s; alter table other add check (v < 2); commit")
+    equal(done.result(), "23514")
+
+
+@claim
+def a_wait_for_a_change_can_time_out_and_be_cancelled():
+    owner, other = fresh(), Session("set lock_timeout = '50ms'")
+    insert = "insert into other values (2, 2)"
+    owner.cur.execute("begin; savepoint s; alter table other add w int")
+    equal((other.run(insert), other.run("reset lock_timeout")), ("55P03", None))
+    done = other.blocked(insert, owner)
+    other.cur.connection.cancel()
+    equal((done.result(), owner.run("commit"), other.run(insert)),
+          ("57014", None, None))
+
+
+@claim
 def cluster_waits_for_a_maintenance_lock():
     owner, holder = fresh(), Session("begin; lock t in share update exclusive mode")
     result = owner.blocked("cluster t using t_v", by=holder)

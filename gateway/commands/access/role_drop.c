@@ -317,7 +317,7 @@ open_gate_if_blocked(struct gw_roles *x)
 	if (!state->gate)
 		return;
 	claims = gw_claims_of(x->ch);
-	if (gw_claims_blocker(x->ch, &claims))
+	if (gw_claims_blocker(x->ch, &claims).txn)
 		gw_gate_open(&state->gate);
 }
 

@@ -125,11 +125,11 @@ check_nodes(struct splitting *x, uint32_t placement)
 static struct err *
 await_changes(struct splitting *x, uint32_t table)
 {
-	uint32_t txn = cl_transfer_blocker(newest(x), table);
 	const struct cl_index *index;
 
-	if (txn)
-		return gw_pending_await(&x->stmt, x->arena, txn);
+	if (cl_transfer_blocker(newest(x), table))
+		return gw_pending_await(
+		    &x->stmt, x->arena, cl_blocker_at(newest(x), table));
 	for (size_t at = 0; (index = cl_index_each(newest(x), table, &at));)
 		if (index->state == CL_INDEX_BUILDING)
 			return gw_index_await_build(

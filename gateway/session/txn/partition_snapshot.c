@@ -173,7 +173,8 @@ meets_commit(struct gw_portal *p, const struct cl_table *t)
 	if (!txn || !cl_pending_read(cl_find(c, CL_PENDING, txn), &record) ||
 	    !record.committing)
 		return false;
-	gw_pending_view(p->session->pending)->blocker = txn;
+	gw_pending_view(p->session->pending)->blocker =
+	    (struct cl_blocker){.txn = txn};
 	return true;
 }
 

@@ -1,7 +1,9 @@
 #include "gateway/schema/await_change.h"
 
+#include "cluster/oid.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/affected.h"
 #include "gateway/schema/pending_change.h"
 
 struct search {
@@ -23,20 +25,6 @@ find_blocker(struct gw_change *ch, void *arg)
 	return NULL;
 }
 
-static struct err *
-await_locks(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
-{
-	uint32_t savepoint;
-	struct err *e;
-
-	if (!gw_rowlocks_of(s))
-		return NULL;
-	savepoint = gw_rowlocks_savepoint(s->locks);
-	e = gw_table_lock(s, a, t, CL_MAINTENANCE, false);
-	gw_rowlocks_back(s->locks, savepoint);
-	return e;
-}
-
 struct err *
 gw_await_table(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 {
@@ -45,5 +33,44 @@ gw_await_table(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 	TRY(gw_change_run(s, a, find_blocker, &x));
 	if (x.blocker.txn)
 		TRY(gw_pending_await(s, a, x.blocker));
-	return await_locks(s, a, t);
+	return gw_table_await_maintenance(s, a, t, false);
+}
+
+/* Only the lock manager is asked, because barriers would delay writers. */
+static struct err *
+try_lock(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	uint32_t savepoint;
+	struct err *e;
+
+	if (!gw_rowlocks_of(s))
+		return NULL;
+	savepoint = gw_rowlocks_savepoint(s->locks);
+	e = gw_relation_lock(
+	    s, a, cl_table_oid(t), t->name, CL_SCHEMA_CHANGE, true);
+	gw_rowlocks_back(s->locks, savepoint);
+	return e;
+}
+
+struct err *
+gw_table_is_busy(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool *busy)
+{
+	struct gw_user_wait w = {.stmt = s, .arena = a};
+	struct search x = {.table = t->id};
+	struct err *e;
+
+	*busy = false;
+	if (cl_id_is_temp(t->id))
+		return NULL;
+	TRY(gw_change_run(s, a, find_blocker, &x));
+	e = try_lock(s, a, t);
+	if (!err_is(e, ERRCODE_LOCK_NOT_AVAILABLE))
+		TRY(e);
+	if (gw_pending_awaits_users(s)) {
+		gw_affected_writers(&w, s->catalog, t);
+		gw_affected_by_rule(&w, s->catalog, t, GW_RULE_MOVES_ROWS);
+	}
+	*busy = x.blocker.txn || e || gw_users_any(&w);
+	return NULL;
 }

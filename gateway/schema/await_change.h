@@ -10,5 +10,9 @@
  * transaction can be in the way again at once. */
 struct err *gw_await_table(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* Sets *busy if a rewrite would now have to wait for a schema change, a lock or
+ * a user of the table. It waits for none of them, and keeps nothing. */
+struct err *gw_table_is_busy(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool *busy);
 
 #endif

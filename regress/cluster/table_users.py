@@ -284,6 +284,23 @@ def a_wait_for_a_change_can_time_out_and_be_cancelled():
 
 
 @claim
+def vacuum_full_skips_what_it_would_wait_for():
+    files = "select pg_relation_filenode('leaf1'), pg_relation_filenode('leaf2')"
+    for use in ("lock leaf1 in access share mode", "lock leaf1 in share mode",
+                "insert into leaf1 values (1)", "select from leaf1 for update",
+                "declare c cursor for table leaf1", "comment on table leaf1 is 'x'"):
+        owner, user = fresh(), Session("begin;" + use)
+        for what, warnings in (("leaf1, leaf2", 1), ("tree", 0), ("", 0)):
+            before = owner.run(files)[0]
+            owner.cur.connection.notices.clear()
+            equal(owner.run("vacuum (full, skip_locked) " + what), None, use)
+            equal((use, what, [x == y for x, y in zip(before, owner.run(files)[0])],
+                   len(owner.cur.connection.notices)),
+                  (use, what, [True, False], warnings))
+        equal(user.run("commit"), None)
+
+
+@claim
 def cluster_waits_for_a_maintenance_lock():
     owner, holder = fresh(), Session("begin; lock t in share update exclusive mode")
     result = owner.blocked("cluster t using t_v", by=holder)

@@ -12,6 +12,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_series.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/await_change.h"
 #include "gateway/schema/pending.h"
 #include "gateway/session/context.h"
 #include "gateway/stats/row_counts.h"
@@ -86,9 +87,9 @@ count_vacuum(struct gw_portal *p, const struct cl_table *t, bool full)
 
 /* Each table has a transaction of its own, so that its writers and the purge of
  * its old rows do not wait for the tables after it. `table` is gone if the
- * statement has rewritten it already. */
+ * statement has rewritten it already. *busy: SKIP_LOCKED has skipped it. */
 static struct err *
-rewrite(struct gw_portal *p, uint32_t table)
+rewrite(struct gw_portal *p, uint32_t table, bool *busy)
 {
 	struct arena *a = arena_new(p->arena, "vacuum");
 	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
@@ -98,7 +99,10 @@ rewrite(struct gw_portal *p, uint32_t table)
 
 	cl_catalog_keep(c, a);
 	env.catalog = c;
-	if (t) {
+	*busy = false;
+	if (t && gw_maintenance_option(p, "skip_locked"))
+		e = gw_table_is_busy(&p->stmt, a, t, busy);
+	if (t && !e && !*busy) {
 		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
 
 		gw_rewrite_force(r);
@@ -124,12 +128,13 @@ rewrite_all(struct gw_session *s, struct gw_portal *p)
 	while ((o = cl_each(p->env.catalog, CL_TABLE, &at))) {
 		const struct cl_table *t = &o->u.table;
 		struct err *e;
+		bool busy;
 
 		if (o->unnamed || t->series.window_us ||
 		    t->database != p->env.database || !gw_may_maintain(p, t) ||
 		    !gw_counts_of(s, t->id).rows)
 			continue;
-		e = rewrite(p, t->id);
+		e = rewrite(p, t->id, &busy);
 		if (!err_is(e, ERRCODE_OBJECT_IN_USE) ||
 		    gw_txn_info(s).in_block)
 			TRY(e);
@@ -182,6 +187,25 @@ await_table(struct gw_portal *p, const struct cl_table *t, const char **why_not)
 	return NULL;
 }
 
+/* As in PostgreSQL, only the named table is skipped with a warning. */
+static struct err *
+rewrite_tree(
+    struct gw_portal *p, const struct cl_table *t, const char **why_not)
+{
+	uint32_t n;
+	const struct cl_table **all =
+	    sql_part_tables(p->arena, p->env.catalog, t, &n);
+
+	for (uint32_t i = 0; i < n; i++) {
+		bool busy;
+
+		TRY(rewrite(p, all[i]->id, &busy));
+		if (busy && !t->partitioning.strategy)
+			*why_not = "lock not available";
+	}
+	return NULL;
+}
+
 static bool
 analyzes(struct gw_portal *p)
 {
@@ -196,16 +220,14 @@ process(struct gw_portal *p, const struct cl_table *t, const char *verb,
 	const char *why_not = NULL;
 
 	TRY(await_table(p, t, &why_not));
+	if (!why_not)
+		TRY(full && !t->series.window_us ? rewrite_tree(p, t, &why_not)
+						 : refresh(p->session, p, t));
 	if (!why_not) {
 		uint32_t n;
 		const struct cl_table **all =
 		    sql_part_tables(p->arena, p->env.catalog, t, &n);
 
-		if (!full || t->series.window_us)
-			TRY(refresh(p->session, p, t));
-		else
-			for (uint32_t i = 0; i < n; i++)
-				TRY(rewrite(p, all[i]->id));
 		for (uint32_t i = 0; i < n; i++)
 			count_vacuum(p, all[i], full);
 		return analyzes(p) ? gw_util_analyze(p, t, columns) : NULL;

@@ -3,6 +3,7 @@ import json
 import os
 import shutil
 import tempfile
+import urllib.parse
 
 from selenium import webdriver
 from selenium.common.exceptions import StaleElementReferenceException
@@ -33,6 +34,10 @@ class Browser:
         options.binary_location = installed("chromium")
         for flag in FLAGS + ("--user-data-dir=" + self.profile.name,):
             options.add_argument(flag)
+        # Chromium refuses some ports, such as 10080, that a test cluster can draw.
+        port = urllib.parse.urlsplit(origin).port
+        options.add_argument("--explicitly-allowed-ports=" +
+                             ",".join(map(str, range(port - 40, port + 40))))
         if os.geteuid() == 0:
             options.add_argument("--no-sandbox")
         options.ignore_local_proxy_environment_variables()

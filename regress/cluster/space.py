@@ -107,10 +107,11 @@ def repetitive_rows_are_compressed():
     load("repeated", lambda i: "row %06d " % i * 90)
     node = cluster.nodes[1]
     cluster.same_copies(["repeated"], times=1)
+    # The stop writes all rows. The file can have two copies of a page until the
+    # node is quiet and compacts it.
     node.terminate()
-    size = megabytes(node, "rows.wt")
     node.start()
-    check(2 < size < 20, size, "MB")
+    wait_for(lambda: 2 < megabytes(node, "rows.wt") < 20, 90, "the rows take 2 to 20 MB")
 
 
 @claim

@@ -260,7 +260,7 @@ reclaim_step(struct st_space *s)
 	if (s->thread || now < s->next_us)
 		return;
 	s->gentle = s->room == ENGINE_ROOM_OK && !s->reclaimed &&
-		    !s->tidy.since.dropped && !s->tidy.shrinking;
+		    !st_tidy_follows_drop(&s->tidy, now);
 	s->compact = wants_compaction(s, now);
 	s->measure = s->reclaimed && s->unused / 2 < s->limits.reserve;
 	s->repack = wants_repacking(s);

@@ -9,6 +9,10 @@
 /* On a busy machine a compaction can use up its time before it moves a block.
  */
 #define DROP_RETRIES 3u
+/* Beside writers, a compaction can end although blocks are not free yet, or a
+ * page was just written to the end of the file. So it is repeated after a drop,
+ * at these distances, from the last one to the first. */
+static const uint64_t repeat_us[] = {45000000, 15000000, 5000000};
 /* About the memory that a short row takes until its page is packed. */
 #define UNPACKED_KEY_BYTES 128u
 #define RUN_KEYS_PER_OTHER 8u
@@ -21,11 +25,26 @@ st_tidy_note(struct st_tidy *t, uint64_t now_us, const struct st_churn *c)
 	t->since.trimmed |= c->trimmed;
 	if (c->dropped)
 		t->dropped_us = now_us;
+	if (c->dropped || c->uncommitted)
+		t->repeat_from_us = now_us;
 	t->quiet_written += c->written + c->dropped;
 	if (t->quiet_written > QUIET_BYTES || c->uncommitted) {
 		t->quiet_written = 0;
 		t->quiet_from_us = now_us;
 	}
+}
+
+static bool
+repeat_is_due(const struct st_tidy *t, uint64_t now_us)
+{
+	return t->repeats &&
+	       now_us >= t->repeat_from_us + repeat_us[t->repeats - 1];
+}
+
+bool
+st_tidy_follows_drop(const struct st_tidy *t, uint64_t now_us)
+{
+	return t->since.dropped || t->shrinking || repeat_is_due(t, now_us);
 }
 
 bool
@@ -38,14 +57,21 @@ st_tidy_begin(struct st_tidy *t, uint64_t now_us, uint64_t file_bytes)
 		       c->dropped >= file_bytes / DROPPED_PART &&
 		       now_us >= t->dropped_us + PURGE_END_US;
 	bool trimmed = c->trimmed && now_us < t->aftermath_until_us;
+	bool repeats = repeat_is_due(t, now_us);
 
 	/* On a busy node each checkpoint frees further blocks, so a compaction
 	 * could go on for ever. */
-	if (!dropped && !t->shrinking &&
+	if (!dropped && !repeats && !t->shrinking &&
 	    !(quiet && (much || trimmed || t->unfinished)))
 		return false;
-	if (dropped)
+	if (dropped) {
 		t->retries = DROP_RETRIES;
+		t->repeats = sizeof repeat_us / sizeof *repeat_us;
+	} else if (repeats && !t->shrinking) {
+		t->repeats--;
+	}
+	if (dropped || repeats || t->shrinking)
+		t->repeat_from_us = now_us;
 	if (much)
 		t->aftermath_until_us = now_us + AFTERMATH_US;
 	t->since = (struct st_churn){.written = 0};

@@ -188,6 +188,15 @@ a_busy_node_compacts_only_after_a_large_drop(void)
 		CHECK(seconds_until(&t, &now, busy) == 1);
 	}
 	st_tidy_end(&t, false, false);
+	/* It is repeated three times, even if it has found nothing to do, but
+	 * not beside a large transaction. */
+	CHECK(!seconds_until(&t, &now, (struct st_churn){.uncommitted = true}));
+	for (unsigned pause = 5; pause <= 45; pause *= 3) {
+		CHECK(!st_tidy_follows_drop(&t, now));
+		CHECK(st_tidy_follows_drop(&t, now + pause * SECOND));
+		CHECK(seconds_until(&t, &now, busy) == pause);
+		st_tidy_end(&t, pause < 45, false);
+	}
 	CHECK(seconds_until(&t, &now, busy) == 0);
 	CHECK(seconds_until(&t, &now, idle) == 5);
 }

@@ -111,7 +111,8 @@ def repetitive_rows_are_compressed():
     # node is quiet and compacts it.
     node.terminate()
     node.start()
-    wait_for(lambda: 2 < megabytes(node, "rows.wt") < 20, 90, "the rows take 2 to 20 MB")
+    wait_for(lambda: 2 < megabytes(node, "rows.wt") < 20, 90,
+             "the rows take 2 to 20 MB")
 
 
 @claim

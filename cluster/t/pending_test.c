@@ -61,6 +61,11 @@ records_have_their_vectors(void)
 	o = cl_hold_object(a, &h2);
 	CHECK(o.u.record.body.p[3] == 0x70);
 	CHECK(cl_hold_read(a, &o, &h2) && h2.lockable);
+	h2.minor = h2.lockable = false;
+	h2.keeps_keys = true;
+	o = cl_hold_object(a, &h2);
+	CHECK(o.u.record.body.p[3] == (char)0x90 && o.u.record.body.p[4] == 1);
+	CHECK(cl_hold_read(a, &o, &h2) && h2.keeps_keys);
 }
 
 static void

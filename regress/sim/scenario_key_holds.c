@@ -1,0 +1,170 @@
+/* A block replaces a child table and gives a parent its first child, while
+ * another session deletes that parent. The parent's table keeps its schema
+ * version, so only the gateways keep the two apart. */
+#include "cluster/msg.h"
+#include "cluster/pending.h"
+#include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
+#include "storage/node.h"
+
+#define MS SCRIPT_MS
+/* A node without the tables. */
+#define BYSTANDER 3u
+
+#define ORPHANS                                                                \
+	"SELECT count(*) FROM child WHERE k NOT IN (SELECT k FROM parent)"
+
+static const char *
+replacement(struct script *s)
+{
+	return rng_below(&s->client->rng, 2)
+		   ? "BEGIN; TRUNCATE child"
+		   : "BEGIN; ALTER TABLE child ALTER v TYPE bigint";
+}
+
+/* Parent 2 has no child. Returns the session that changes the child table. */
+static struct script_session *
+create_family(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+
+	script_run(s, owner, "DROP TABLE IF EXISTS child, parent");
+	script_create(s, "parent", SCRIPT_FAST, 1);
+	script_create(s, "child", SCRIPT_FAST, 1);
+	script_run(s, owner, "INSERT INTO parent VALUES (2, 0)");
+	script_run(s, owner,
+	    "ALTER TABLE child ADD FOREIGN KEY (k) REFERENCES parent");
+	return owner;
+}
+
+/* The owner's last proposal follows the commit of its rows. */
+static bool
+publishes(const struct script *s, const struct script_frame *f)
+{
+	const struct cl_catalog *c =
+	    st_node_catalog(s->fleet->nodes[SCRIPT_ONE].node);
+	struct cl_pending record;
+
+	return f->kind == CL_MSG_PROPOSE && f->to != SCRIPT_FAST &&
+	       cl_pending_read(cl_each(c, CL_PENDING, &(size_t){0}), &record) &&
+	       record.committing;
+}
+
+static void
+cut_deleter(const struct script *s, uint32_t node, bool cut)
+{
+	sim_net_block(
+	    s->fleet->gateways[1].host, s->fleet->nodes[node].host, cut);
+}
+
+/* The deleter has no row locks, and its gateway reaches only a node with an old
+ * catalog, so the change does not wait for it. The change commits its rows, but
+ * is not published. The deleter then searches the old table, `pause_ms` after
+ * its gateway can reach that table's leader again. */
+static void
+miss_deleter(struct script *s, uint64_t pause_ms)
+{
+	struct script_session *owner = create_family(s);
+	struct script_session *deleter = script_session(s);
+
+	script_run(s, deleter, "BEGIN ATOMIC");
+	script_run(s, deleter, "DELETE FROM parent WHERE k = 2");
+	for (uint32_t i = 0; i < SCRIPT_NODES; i++) {
+		if (i == BYSTANDER)
+			continue;
+		cut_deleter(s, i, true);
+		sim_net_block(s->fleet->nodes[BYSTANDER].host,
+		    s->fleet->nodes[i].host, true);
+	}
+	script_run(s, owner, replacement(s));
+	script_run(s, owner, "INSERT INTO child VALUES (2, 0)");
+	s->held.when = publishes;
+	script_send(s, owner, "COMMIT");
+	client_sleep(s->client, 4000 * MS);
+	cut_deleter(s, SCRIPT_FAST, false);
+	client_sleep(s->client, pause_ms * MS);
+	script_send(s, deleter, "COMMIT");
+	client_sleep(s->client, 3000 * MS);
+	s->held.when = NULL;
+	sim_net_heal(s->fleet->sim);
+	while (deleter->busy || owner->busy)
+		client_sleep(s->client, MS);
+	script_expect(s, script_run(s, NULL, ORPHANS), "0",
+	    "a missed deleter must not leave an orphan");
+}
+
+static void
+play_stale_deleter(struct script *s)
+{
+	miss_deleter(s, 0);
+}
+
+static void
+play_informed_deleter(struct script *s)
+{
+	miss_deleter(s, 2000);
+}
+
+/* The change waits for the open delete, so that both can commit. */
+static void
+play_open_deleter(struct script *s)
+{
+	struct script_session *owner = create_family(s);
+	struct script_session *deleter = script_session(s);
+
+	script_run(s, deleter, "BEGIN; DELETE FROM parent WHERE k = 2");
+	script_send(s, owner, replacement(s));
+	client_sleep(s->client, 500 * MS);
+	if (!s->abandoned && !owner->busy && owner->result.status == SIM_PG_OK)
+		run_fail(s->client->run, "the change passed an open delete");
+	script_run(s, deleter, "COMMIT");
+	script_await(s, owner);
+	script_run(s, owner, "COMMIT");
+}
+
+/* Writes that remove no key commit before, during and after the change. */
+static void
+play_other_writers(struct script *s)
+{
+	struct script_session *owner = create_family(s);
+	struct script_session *early = script_session(s);
+
+	script_run(s, early, "BEGIN; UPDATE parent SET v = v + 1 WHERE k = 1");
+	script_run(s, owner, replacement(s));
+	script_run(s, NULL, "INSERT INTO parent VALUES (3, 2)");
+	script_run(s, owner, "INSERT INTO child VALUES (3, 0); COMMIT");
+	script_run(s, early, "COMMIT");
+	script_expect(s, script_run(s, NULL, "SELECT sum(v) FROM parent"), "3",
+	    "the parent must have both writes");
+}
+
+static void
+check(struct client *c)
+{
+	script_insist(c, "a stale deleter", play_stale_deleter, 3);
+	script_insist(c, "an informed deleter", play_informed_deleter, 3);
+	script_insist(c, "an open deleter", play_open_deleter, 3);
+	script_insist(c, "other writers", play_other_writers, 3);
+}
+
+static void
+work(struct client *c)
+{
+	check(c);
+	while (c->run->phase == RUN_WORK)
+		client_sleep(c, 1000 * MS);
+}
+
+const struct scenario scenario_key_holds = {
+    .name = "key_holds",
+    .claim =
+	"a replaced child table keeps its parents, and lets their writers pass",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 1000,
+    .shape = script_shape,
+    .setup = script_setup,
+    .work = work,
+    .check = check,
+    .apart = true,
+};

@@ -359,10 +359,13 @@ def scaling_down_drains_each_node_before_its_pod_stops():
     site.ask("alter table pinned reset (nodes)")
     site.wait_members(5)
 
-    down = site.pods("node")[0]
+    # Only the node that is alone in its zone shares every group of the last one.
+    site.wait_rows("select count(*) > 0 from skaidb.shards where strpos(nodes::text,"
+                   " 'node-4') > 0 and strpos(nodes::text, 'node-2') > 0", [(True,)])
+    down = site.pods("node")[2]
     down.fail_machine()
     site.deploy()
-    site.wait_log("skaidb-node-4 may not stop yet: node skaidb-node-0 is down")
+    site.wait_log("skaidb-node-4 may not stop yet: node skaidb-node-2 is down")
     equal((site.stops, len(site.pods("node"))), ([], 5))
     listed = []
     site.kubelet.stopping = lambda w: listed.extend(

@@ -1,11 +1,8 @@
 /* A block replaces a child table and gives a parent its first child, while
  * another session deletes that parent. The parent's table keeps its schema
  * version, so only the gateways keep the two apart. */
-#include "cluster/msg.h"
-#include "cluster/pending.h"
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
-#include "storage/node.h"
 
 #define MS SCRIPT_MS
 /* A node without the tables. */
@@ -37,17 +34,13 @@ create_family(struct script *s)
 	return owner;
 }
 
-/* The owner's last proposal follows the commit of its rows. */
-static bool
-publishes(const struct script *s, const struct script_frame *f)
+static void
+isolate_node(const struct script *s, uint32_t node)
 {
-	const struct cl_catalog *c =
-	    st_node_catalog(s->fleet->nodes[SCRIPT_ONE].node);
-	struct cl_pending record;
-
-	return f->kind == CL_MSG_PROPOSE && f->to != SCRIPT_FAST &&
-	       cl_pending_read(cl_each(c, CL_PENDING, &(size_t){0}), &record) &&
-	       record.committing;
+	for (uint32_t i = 0; i < SCRIPT_NODES; i++)
+		if (i != node)
+			sim_net_block(s->fleet->nodes[i].host,
+			    s->fleet->nodes[node].host, true);
 }
 
 static void
@@ -58,9 +51,9 @@ cut_deleter(const struct script *s, uint32_t node, bool cut)
 }
 
 /* The deleter has no row locks, and its gateway reaches only a node with an old
- * catalog, so the change does not wait for it. The change commits its rows, but
- * is not published. The deleter then searches the old table, `pause_ms` after
- * its gateway can reach that table's leader again. */
+ * catalog, so the change does not wait for it. The tables' leader gets the
+ * holds, but misses their commit. The deleter then searches the old table
+ * there, `pause_ms` after its gateway can reach that leader again. */
 static void
 miss_deleter(struct script *s, uint64_t pause_ms)
 {
@@ -69,28 +62,24 @@ miss_deleter(struct script *s, uint64_t pause_ms)
 
 	script_run(s, deleter, "BEGIN ATOMIC");
 	script_run(s, deleter, "DELETE FROM parent WHERE k = 2");
-	for (uint32_t i = 0; i < SCRIPT_NODES; i++) {
-		if (i == BYSTANDER)
-			continue;
-		cut_deleter(s, i, true);
-		sim_net_block(s->fleet->nodes[BYSTANDER].host,
-		    s->fleet->nodes[i].host, true);
-	}
+	isolate_node(s, BYSTANDER);
+	for (uint32_t i = 0; i < SCRIPT_NODES; i++)
+		cut_deleter(s, i, i != BYSTANDER);
 	script_run(s, owner, replacement(s));
+	isolate_node(s, SCRIPT_FAST);
+	script_run(s, owner, "COMMIT");
 	script_run(s, owner, "INSERT INTO child VALUES (2, 0)");
-	s->held.when = publishes;
-	script_send(s, owner, "COMMIT");
-	client_sleep(s->client, 4000 * MS);
 	cut_deleter(s, SCRIPT_FAST, false);
 	client_sleep(s->client, pause_ms * MS);
 	script_send(s, deleter, "COMMIT");
 	client_sleep(s->client, 3000 * MS);
-	s->held.when = NULL;
 	sim_net_heal(s->fleet->sim);
-	while (deleter->busy || owner->busy)
+	while (deleter->busy)
 		client_sleep(s->client, MS);
 	script_expect(s, script_run(s, NULL, ORPHANS), "0",
 	    "a missed deleter must not leave an orphan");
+	/* The later scripts need the gateway back in the relay's roster. */
+	client_sleep(s->client, 10000 * MS);
 }
 
 static void

@@ -17,8 +17,17 @@ records_have_their_vectors(void)
 	const struct cl_pending p = {9,
 	    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}, 5, true,
 	    false, false, CL_PENDING_OPEN, STR_NONE};
-	const struct cl_hold h = {20, 9, CL_TABLE, true, false, true, false,
-	    false, false, false, STR("b"), STR("a"), 1, 2, &name, uses};
+	const struct cl_hold h = {.id = 20,
+	    .txn = 9,
+	    .kind = CL_TABLE,
+	    .created = true,
+	    .exposed = true,
+	    .before = STR("b"),
+	    .after = STR("a"),
+	    .n_names = 1,
+	    .n_uses = 2,
+	    .names = &name,
+	    .uses = uses};
 	struct arena *a = vec_arena();
 	struct cl_object o = cl_pending_object(a, &p);
 	struct cl_pending p2;

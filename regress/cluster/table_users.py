@@ -324,7 +324,8 @@ def a_rewrite_of_a_child_waits_for_transactions_that_need_its_rows():
 def a_cascade_in_batches_waits_before_its_first_one():
     owner, deleter = fresh(), Session("set skaidb.statement_atomicity = off")
     owner.cur.execute(CHILD + """;
-        create table many (id int primary key, o int references other on delete cascade);
+        create table many (id int primary key,
+            other int references other on delete cascade);
         insert into many select generate_series(1, 3500), 2""")
     owner.cur.execute("begin; truncate child")
     done = deleter.blocked("delete from other where id = 2", owner)

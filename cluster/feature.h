@@ -335,7 +335,5 @@
  * of locked rows. A commit leaves the version of a row that it has only locked.
  */
 #define CL_FEATURE_LOCK_RULES 12u
-/* A hold may stop only the removal of a table's referenced keys. */
-#define CL_FEATURE_KEY_HOLDS 12u
 
 #endif

@@ -19,8 +19,7 @@ enum {
 	PASSIVE = 16,
 	MINOR = 32,
 	LOCKABLE = 64,
-	KEEPS_KEYS = 128,
-	HOLD_FLAGS = 255
+	HOLD_FLAGS = 127
 };
 
 enum {
@@ -100,8 +99,7 @@ cl_hold_object(struct arena *a, const struct cl_hold *h)
 			   (h->exposed ? EXPOSED : 0) |
 			   (h->loaded ? LOADED : 0) |
 			   (h->passive ? PASSIVE : 0) | (h->minor ? MINOR : 0) |
-			   (h->lockable ? LOCKABLE : 0) |
-			   (h->keeps_keys ? KEEPS_KEYS : 0));
+			   (h->lockable ? LOCKABLE : 0));
 	buf_lenstr(&b, h->before);
 	buf_lenstr(&b, h->after);
 	buf_varint(&b, h->n_names);
@@ -132,7 +130,6 @@ cl_hold_read(struct arena *a, const struct cl_object *o, struct cl_hold *out)
 	out->passive = flags & PASSIVE;
 	out->minor = flags & MINOR;
 	out->lockable = flags & LOCKABLE;
-	out->keeps_keys = flags & KEEPS_KEYS;
 	out->before = cur_lenstr(&r.c);
 	out->after = cur_lenstr(&r.c);
 	out->n_names = read_count(&r, UINT32_MAX, 1);
@@ -199,7 +196,7 @@ cl_pending_is_open(const struct cl_catalog *c, uint32_t txn)
 struct cl_blocker
 cl_hold_blocker(const struct cl_hold *h)
 {
-	uint32_t on_rows = h->passive ? h->keeps_keys : h->lockable ? 2 : 3;
+	uint32_t on_rows = h->passive ? 0 : h->lockable ? 1 : 2;
 
 	return (struct cl_blocker){h->txn, h->id,
 	    on_rows + h->n_names + h->n_uses + h->dropped + !h->minor};

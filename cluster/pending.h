@@ -56,10 +56,6 @@ struct cl_hold {
 	/* Other sessions may lock the table's rows, but not write them. From
 	 * CL_FEATURE_TABLE_USERS on. */
 	bool lockable;
-	/* Only with `passive`. The transaction replaces a table that refers to
-	 * this one, so other sessions must not remove referenced keys. From
-	 * CL_FEATURE_KEY_HOLDS on. */
-	bool keeps_keys;
 	/* Encoded objects. `before` is kept only for a table that existed, and
 	 * `after` is empty if the object is dropped. */
 	struct str before, after;

@@ -68,8 +68,6 @@ gw_rule_bits(enum gw_rule rule, enum gw_party party, uint32_t level)
 		return readers_above(r, level);
 	case GW_WRITERS_NEARBY:
 		return if_awaited(r->written, GW_IS_WRITING);
-	case GW_KEY_REMOVERS:
-		return if_awaited(r->locked, GW_IS_WRITING | GW_NEEDS_CHILDREN);
 	case GW_PAST_READERS:
 		return if_awaited(r->read, GW_HAS_ONLY_READ);
 	case GW_UNBARRED_USERS:

@@ -22,9 +22,6 @@ enum gw_party {
 	GW_READERS_ABOVE,
 	/* Under an ancestor or a foreign key's partner: running statements. */
 	GW_WRITERS_NEARBY,
-	/* Under the relation's parent: those, and transactions that have
-	 * removed keys there. */
-	GW_KEY_REMOVERS,
 	/* These three are for LOCK TABLE, whose barriers find all others. */
 	GW_PAST_READERS,
 	GW_UNBARRED_USERS,

@@ -3,7 +3,8 @@
 #ifndef GATEWAY_LOCK_USE_BITS_H
 #define GATEWAY_LOCK_USE_BITS_H
 
-/* How a session uses a relation. */
+/* How a session uses a relation. Workers ignore 128, which release 0.5.0 sends.
+ */
 enum gw_use {
 	GW_HAS_READ = 1,
 	GW_HAS_WRITTEN = 2, /* or has locked rows */
@@ -17,11 +18,7 @@ enum gw_use {
 	/* In an earlier statement. The transaction has neither written nor
 	 * locked the relation, so no node knows it. */
 	GW_HAS_ONLY_READ = 32,
-	GW_MAY_READ_AGAIN = 64, /* a block reads it without a table lock */
-	/* Has removed a key that a foreign key refers to, or may yet do so in a
-	 * snapshot. Release 0.5.0 sends this value with another meaning, so it
-	 * counts only from CL_FEATURE_KEY_HOLDS on. */
-	GW_NEEDS_CHILDREN = 128,
+	GW_MAY_READ_AGAIN = 64,   /* a block reads it without a table lock */
 	GW_WRITES_UNLOCKED = 256, /* by COPY, or in a block without a key */
 	GW_HAS_CHANGED = 512,     /* has written, and not only locked rows */
 	/* As GW_IS_READING, unless the plan has pruned all of the letter's

@@ -29,7 +29,6 @@ struct use {
 	uint32_t oid;
 	struct access read, write, lock;
 	struct access change;      /* as `write`, but without mere row locks */
-	struct access removal;     /* of referenced keys */
 	uint64_t load_statement;   /* the last COPY */
 	uint64_t needed_statement; /* the last one that names it for its rows */
 	bool read_in_block, without_key, overtaken;
@@ -239,15 +238,6 @@ gw_uses_lock_rows(const struct gw_stmt *s, const struct cl_table *t)
 }
 
 void
-gw_uses_remove_keys(const struct gw_stmt *s, const struct cl_table *t)
-{
-	struct gw_uses *u = s->view ? s->view->uses : NULL;
-
-	if (u && !cl_id_is_temp(t->id) && gw_has_level(s, CL_FEATURE_KEY_HOLDS))
-		(void)note_access(u, &use_of(u, cl_table_oid(t))->removal);
-}
-
-void
 gw_uses_withdraw(struct gw_uses *u)
 {
 	for (uint32_t i = 0; i < u->n; i++) {
@@ -259,8 +249,6 @@ gw_uses_withdraw(struct gw_uses *u)
 			x->write.first_portal = 0;
 		if (x->change.first_statement == u->statement)
 			x->change.first_portal = 0;
-		if (x->removal.first_statement == u->statement)
-			x->removal.first_portal = 0;
 		x->read.last_statement = x->write.last_statement = 0;
 		x->change.last_statement = x->load_statement = 0;
 		x->overtaken |= !x->read.first_portal && !x->write.first_portal;
@@ -321,8 +309,6 @@ gw_uses_back(struct gw_uses *u, uint32_t savepoint)
 			x->write = (struct access){0};
 		if (x->change.savepoint >= savepoint)
 			x->change = (struct access){0};
-		if (x->removal.savepoint >= savepoint)
-			x->removal = (struct access){0};
 		if (x->lock.savepoint >= savepoint)
 			x->lock = (struct access){0};
 	}
@@ -403,10 +389,6 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 		uses |= GW_MAY_READ_AGAIN;
 	if (x->change.first_portal && !mutate("write_counts_as_lock"))
 		uses |= GW_HAS_CHANGED;
-	if ((x->removal.first_portal && !mutate("key_removal_unawaited")) ||
-	    (x->write.first_portal && u->in_snapshot &&
-		gw_level(u->worker) >= CL_FEATURE_KEY_HOLDS))
-		uses |= GW_NEEDS_CHILDREN;
 	if (x->write.first_portal)
 		uses |=
 		    GW_HAS_WRITTEN | (x->without_key ? GW_WRITES_UNLOCKED : 0);

@@ -51,8 +51,6 @@ void gw_uses_reach(
     const struct gw_stmt *s, const struct cl_table *t, bool writes);
 /* The same for a table in which it locks a row. */
 void gw_uses_lock_rows(const struct gw_stmt *s, const struct cl_table *t);
-/* The same for a table that loses a referenced key. It is no entry table. */
-void gw_uses_remove_keys(const struct gw_stmt *s, const struct cl_table *t);
 /* The same for a read. A lasting gate covers only its own partition, so this
  * may return an error for the statement to restart after a wait there. */
 struct err *gw_uses_reach_read(

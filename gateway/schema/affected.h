@@ -9,10 +9,6 @@
  */
 void gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *t);
-/* Adds the transactions that have removed referenced keys of the table, and the
- * statements that may do so. */
-void gw_affected_key_removers(struct gw_user_wait *w,
-    const struct cl_catalog *c, const struct cl_table *t);
 /* Adds the readers that the rule waits for, also through t's ancestors. */
 void gw_affected_by_rule(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *t, enum gw_rule rule);

@@ -217,49 +217,6 @@ mark_lockable(const struct gw_change *ch, struct gw_claims *claims)
 	return spares;
 }
 
-/* A parent whose child gets a new id only has to keep its keys, so it gets a
- * passive hold. In a large change, a node could learn of the new child before
- * that hold, and txn/fence.c relies on the other order. */
-static void
-mark_kept_parents(
-    const struct gw_change *ch, struct gw_claims *claims, bool staged)
-{
-	const struct gw_stmt *s = ch->stmt;
-	bool allowed = staged && !claims->large && !ch->apart &&
-		       gw_pending_awaits_users(s) &&
-		       !gw_pending_wait_limit(s) && !s->pending->begins_load &&
-		       gw_has_level(s, CL_FEATURE_KEY_HOLDS);
-	struct cl_hold h;
-
-	for (struct gw_claim *c = claims->items; c < claims->items + claims->n;
-	     c++) {
-		bool held = c->keeps_keys &&
-			    cl_hold_read(ch->own,
-				cl_find(ch->stored, CL_HOLD, c->after->id), &h);
-
-		if (c->keeps_keys)
-			c->passive = c->keeps_keys =
-			    held ? h.keeps_keys || (h.passive && allowed)
-				 : allowed;
-	}
-}
-
-/* A table whose keys the transaction holds already has no such users. */
-static void
-add_key_removers(const struct gw_change *ch, const struct gw_claims *claims,
-    struct gw_user_wait *w)
-{
-	const struct gw_worker *worker = ch->stmt->worker;
-
-	for (uint32_t i = 0; i < claims->n; i++) {
-		const struct cl_object *o = claims->items[i].after;
-
-		if (claims->items[i].keeps_keys &&
-		    !gw_view_bars_removal(worker->view, worker, o->id))
-			gw_affected_key_removers(w, ch->stored, &o->u.table);
-	}
-}
-
 /* The readers of a table that the transaction holds already are left to COMMIT,
  * because some of them may be waiting for that hold. So are those of a
  * partition that gets a passive hold. */
@@ -390,7 +347,6 @@ lock_among_users(struct gw_change *ch, const struct gw_claims *claims,
 	if (p->n_undo)
 		w->overtakes = GW_STAKE_TRANSACTION;
 	add_harmed_readers(ch, claims, staged, w);
-	add_key_removers(ch, claims, w);
 	if (manner_of(s) == GW_DDL_CONCURRENT)
 		TRY(prepare_detach(ch, w));
 	TRY(exclude_users(ch, w, gate));
@@ -422,7 +378,6 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 	     hidden;
 
 	mark_passive(ch, claims);
-	mark_kept_parents(ch, claims, staged);
 	w.spares_locks = mark_lockable(ch, claims);
 	if (!s->pending || ch->apart)
 		return NULL;

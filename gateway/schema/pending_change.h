@@ -12,9 +12,6 @@ struct gw_claim {
 	bool passive;  /* a table whose writers the change does not concern */
 	bool minor;    /* minor.h */
 	bool lockable; /* as in struct cl_hold */
-	/* It is claimed only as the parent of a table that gets a new id. Once
-	 * gw_change_lock has run, the meaning is that in struct cl_hold. */
-	bool keeps_keys;
 };
 struct gw_claims {
 	struct gw_claim *items;

@@ -47,66 +47,18 @@ claim_parent(
 		claim_parent(ch, all, seen, part->id);
 }
 
-static bool
-has_kept_keys(const struct gw_change *ch, uint32_t table)
-{
-	struct cl_hold h;
-
-	return cl_hold_read(ch->own, cl_find(ch->stored, CL_HOLD, table), &h) &&
-	       h.keeps_keys;
-}
-
-/* Whether a change of the foreign key concerns only the removers of its parent.
- * That holds if its child gets a new id. After that, any change on the child's
- * side must spare the writers that have passed, which may wait for the child.
- */
-static bool
-spares_parent(const struct gw_change *ch, const struct gw_claims *all,
-    const struct cl_object *o)
-{
-	const struct cl_object *old =
-	    o->kind == CL_FOREIGN ? cl_find(ch->base, CL_FOREIGN, o->id) : NULL;
-	const struct cl_foreign *was = old ? &old->u.foreign : NULL;
-
-	return was && !o->deleted && was->parent == o->u.foreign.parent &&
-	       was->key == o->u.foreign.key &&
-	       was->parent_disabled == o->u.foreign.parent_disabled &&
-	       (map_get(all->dropped, MAP_KEY(&was->table)) ||
-		   has_kept_keys(ch, was->parent));
-}
-
-/* Claims the parents of replaced tables that no other part of the change has
- * claimed. The first `direct` claims are the changed objects. */
-static void
-claim_kept_parents(struct gw_change *ch, struct gw_claims *all,
-    struct map *seen, uint32_t direct)
-{
-	uint32_t first = all->n;
-	const struct cl_foreign *f;
-
-	for (uint32_t i = 0; i < direct; i++)
-		if (spares_parent(ch, all, all->items[i].after))
-			claim_parent(ch, all, seen,
-			    all->items[i].after->u.foreign.parent);
-	for (size_t at = 0; ch->rewritten &&
-			    (f = cl_foreign_of(ch->base, ch->rewritten, &at));)
-		claim_parent(ch, all, seen, f->parent);
-	for (uint32_t i = first; i < all->n; i++)
-		all->items[i].keeps_keys = true;
-}
-
 static void
 claim_tables_of(struct gw_change *ch, struct gw_claims *all, struct map *seen,
-    const struct cl_object *o, bool with_parent)
+    const struct cl_object *o)
 {
 	if (!o || o->deleted)
 		return;
 	if (o->kind == CL_INDEX)
 		claim_table(ch, all, seen, o->u.index.table);
-	if (o->kind == CL_FOREIGN)
+	if (o->kind == CL_FOREIGN) {
 		claim_table(ch, all, seen, o->u.foreign.table);
-	if (o->kind == CL_FOREIGN && with_parent)
 		claim_parent(ch, all, seen, o->u.foreign.parent);
+	}
 }
 
 /* Writers meet only the holds of the tables that get their rows. A block that
@@ -138,7 +90,6 @@ gw_claims_of(struct gw_change *ch)
 	const struct cl_object **changed = cl_ddl_objects(ch->ddl, &n);
 	struct map *seen = map_new(ch->own);
 	struct gw_claims all = {.dropped = map_new(ch->own)};
-	uint32_t direct;
 
 	for (size_t i = 0; i < n; i++) {
 		if (!gw_is_transactional(changed[i]->kind) ||
@@ -149,18 +100,15 @@ gw_claims_of(struct gw_change *ch)
 			map_put(all.dropped, MAP_KEY(&changed[i]->id), ch);
 		map_put(seen, MAP_KEY(&changed[i]->id), seen);
 	}
-	direct = all.n;
-	for (uint32_t i = 0; i < direct; i++) {
+	for (uint32_t i = 0, direct = all.n; i < direct; i++) {
 		const struct cl_object *o = all.items[i].after;
-		bool with_parent = !spares_parent(ch, &all, o);
 
 		claim_below_renamed(ch, &all, seen, o);
-		claim_tables_of(ch, &all, seen, o, with_parent);
+		claim_tables_of(ch, &all, seen, o);
 		/* After gw_change_see, ch->catalog lacks a dropped object. */
-		claim_tables_of(ch, &all, seen,
-		    cl_find(ch->stored, o->kind, o->id), with_parent);
+		claim_tables_of(
+		    ch, &all, seen, cl_find(ch->stored, o->kind, o->id));
 	}
-	claim_kept_parents(ch, &all, seen, direct);
 	gw_claims_mark_minor(ch, &all);
 	return all;
 }

@@ -209,7 +209,6 @@ writes_held_table(
     struct gw_portal *p, const struct cl_catalog *c, const struct sql_need *n)
 {
 	struct gw_session *s = p->session;
-	const struct gw_view *v = gw_pending_view(s->pending);
 
 	for (; n; n = n->next) {
 		const struct cl_table *t = !n->system && need_writes(n)
@@ -220,10 +219,8 @@ writes_held_table(
 		    t ? cl_descendants(p->arena, c, t, &count) : NULL;
 
 		while (count--)
-			if (n->privileges & (CL_UPDATE | CL_DELETE)
-				? gw_view_bars_removal(v, s->w, all[count]->id)
-				: gw_view_holder(
-				      v, s->w, p->arena, all[count]->id) != 0)
+			if (gw_view_holder(gw_pending_view(s->pending), s->w,
+				p->arena, all[count]->id))
 				return true;
 	}
 	return false;

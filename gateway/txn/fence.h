@@ -15,11 +15,8 @@ struct gw_fence;
 struct sql_env;
 
 /* Set c->unfenced and c->keys_off to the foreign keys that the session ignores
- * now: for deleting a row of t, and for writing one over the change `old`. The
- * first notes the removal of a referenced key, or fails as gw_view_may_remove.
- */
-struct err *gw_fence_mark_parent(struct gw_stmt *s, struct arena *a,
-    const struct sql_env *env, const struct cl_table *t,
+ * now: for deleting a row of t, and for writing one over the change `old`. */
+void gw_fence_mark_parent(const struct sql_env *env, const struct cl_table *t,
     struct gw_row_change *c);
 void gw_fence_mark_child(const struct sql_env *env, const struct cl_table *t,
     const struct gw_row_change *old, struct gw_row_change *c);

@@ -234,16 +234,6 @@ locked_table(const struct getting *g)
 	return newest ? newest : t;
 }
 
-/* A statement that is applied in batches locks a parent, and then commits the
- * deletes of its children. It can wait for a schema hold only before that. */
-static bool
-precedes_cascade(const struct getting *g)
-{
-	return g->os->rules.applied == GW_BATCH_BY_BATCH &&
-	       g->what->lock.relies &&
-	       g->what->lock.strength == SQL_ROW_UPDATE && !g->what->untouched;
-}
-
 static struct err *
 get_below(const struct getting *g)
 {
@@ -254,9 +244,6 @@ get_below(const struct getting *g)
 
 	if (!g->n)
 		return NULL;
-	if (precedes_cascade(g))
-		TRY(gw_view_may_remove(
-		    g->os->src.stmt, g->arena, g->what->table));
 	TRY(read_before_lock(g, rows, found));
 	if (g->os->assumes && g->what->lock.stays)
 		assume_found(g, rows, found);

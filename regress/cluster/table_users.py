@@ -283,56 +283,6 @@ def a_wait_for_a_change_can_time_out_and_be_cancelled():
           ("57014", None, None))
 
 
-CHILD = """
-    create table child (id int primary key, v int,
-        other int constraint fk references other on delete cascade);
-    insert into other values (2, 0); insert into child values (1, 0, 1)"""
-
-
-@claim
-def a_replaced_child_stops_only_the_removal_of_parents():
-    for change in "truncate child", "alter table child alter v type bigint":
-        for later in ("select", "reindex table child",
-                      "alter table child disable trigger all",
-                      "alter table child alter constraint fk deferrable",
-                      "alter table child rename constraint fk to renamed",
-                      "set local skaidb.ddl_wait = '1ms'; truncate child"):
-            owner, writer, deleter = fresh(), Session(), Session()
-            owner.cur.execute(CHILD)
-            writer.cur.execute("begin; insert into other values (3, 0)")
-            owner.cur.execute("begin;" + change)
-            added = writer.blocked("insert into child values (3, 0, 3); commit", owner)
-            deleted = deleter.blocked("delete from other where id = 2", owner)
-            equal((owner.run(later + "; commit"), added.result(), deleted.result()),
-                  (None, None, None), (change, later))
-            equal(owner.run("select id from other order by id"), [(1,), (3,)])
-
-
-@claim
-def a_rewrite_of_a_child_waits_for_transactions_that_need_its_rows():
-    for first in ("begin; delete from other where id = 2",
-                  "begin isolation level repeatable read; update other set v = 1"):
-        owner, writer = fresh(), Session()
-        owner.cur.execute(CHILD)
-        writer.cur.execute(first)
-        done = owner.blocked("vacuum full child", writer)
-        equal((writer.run("delete from other where id = 1; commit"), done.result(),
-               owner.run("table child")), (None, None, []), first)
-
-
-@claim
-def a_cascade_in_batches_waits_before_its_first_one():
-    owner, deleter = fresh(), Session("set skaidb.statement_atomicity = off")
-    owner.cur.execute(CHILD + """;
-        create table many (id int primary key,
-            other int references other on delete cascade);
-        insert into many select generate_series(1, 3500), 2""")
-    owner.cur.execute("begin; truncate child")
-    done = deleter.blocked("delete from other where id = 2", owner)
-    equal((owner.run("select count(*) from many"), owner.run("commit"), done.result(),
-           owner.run("select count(*) from many")), ([(3500,)], None, None, [(0,)]))
-
-
 @claim
 def vacuum_full_skips_what_it_would_wait_for():
     files = "select pg_relation_filenode('leaf1'), pg_relation_filenode('leaf2')"

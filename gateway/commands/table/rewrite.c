@@ -85,41 +85,20 @@ find_old(
 }
 
 static void
-note_held(struct running *x, uint32_t table)
+hold(struct gw_change *ch, struct running *x, struct cl_object table)
 {
 	for (uint32_t i = 0; i < x->n_held; i++)
-		if (x->held[i] == table)
+		if (x->held[i] == table.id)
 			return;
 	x->held = arena_more(
 	    x->r->arena, x->held, x->n_held, &x->held_cap, sizeof *x->held);
-	x->held[x->n_held++] = table;
-}
-
-static void
-hold(struct gw_change *ch, struct running *x, struct cl_object table)
-{
-	note_held(x, table.id);
+	x->held[x->n_held++] = table.id;
 	table.u.table.version++;
 	cl_ddl_replace(ch->ddl, &table);
 }
 
-/* Whether the new rows refer to the same parents as the old ones. */
-static bool
-keeps_references(const struct gw_rewrite *r, const struct cl_foreign *f)
-{
-	for (uint32_t i = 0; i < f->n_columns; i++) {
-		struct gw_rewrite_value v =
-		    gw_rewrite_value_of(r, f->columns[i]);
-
-		if (v.expr || v.requested)
-			return false;
-	}
-	return !r->loads;
-}
-
 /* Parents and children are held too: their writers must not check a foreign key
- * against the old rows once the new ones can change. A parent that keeps its
- * references needs no new version, because gw_claims_of claims it. */
+ * against the old rows once the new ones can change. */
 static void
 hold_writers(
     struct gw_change *ch, struct running *x, const struct cl_object *old)
@@ -135,17 +114,10 @@ hold_writers(
 		uint32_t n, other = f->table == old->id ? f->parent : f->table;
 		const struct cl_table **all = sql_part_tables(ch->own,
 		    ch->catalog, cl_catalog_table(ch->catalog, other), &n);
-		bool spared = f->table == old->id &&
-			      keeps_references(x->r, f) &&
-			      gw_has_level(x->stmt, CL_FEATURE_KEY_HOLDS);
 
 		for (uint32_t i = 0; i < n; i++)
-			if (spared)
-				note_held(x, all[i]->id);
-			else
-				hold(ch, x,
-				    *cl_find(
-					ch->catalog, CL_TABLE, all[i]->id));
+			hold(
+			    ch, x, *cl_find(ch->catalog, CL_TABLE, all[i]->id));
 	}
 }
 

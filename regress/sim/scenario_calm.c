@@ -16,6 +16,7 @@
 #define POLL_US   (SECOND / 20)
 #define FLUSH_US  (SECOND / 50)
 #define CHORE_US  (40 * SECOND)
+#define REPAIR_US (10 * SECOND)
 
 /* The first clients. The others lock rows. */
 enum { OPERATOR = 1, KEEPER, TABLE_LOCKER, OTHER_TABLE_LOCKER, AUDITOR, PAYER };
@@ -24,6 +25,7 @@ struct calm {
 	uint32_t holders[ROWS][STRENGTHS];
 	uint64_t updates, children;
 	uint64_t row_released_us[ROWS], table_released_us;
+	uint64_t repair_us; /* when the running repair began, or 0 */
 	uint32_t stops;
 	uint32_t boots; /* of the node that stops */
 	bool guarded;   /* a client has locked that table or its row */
@@ -235,6 +237,18 @@ moves_have_ended(struct client *c, const struct fleet_node *n)
 	return true;
 }
 
+/* A repair checks each node that joins before it ends. If the nodes were
+ * replaced as fast as it checks them, it would never end. */
+static bool
+may_replace(struct client *c, const struct fleet_node *n)
+{
+	const struct calm *all = c->run->state;
+
+	(void)n;
+	return !all->repair_us ||
+	       sim_now(c->run->sim) < all->repair_us + REPAIR_US;
+}
+
 /* Whether one of its groups is between two leaders or two sets of voters. */
 static bool
 is_changing(const struct st_node *n)
@@ -267,15 +281,19 @@ operate(struct client *c)
 	struct fleet *f = c->run->fleet;
 	struct calm *all = c->run->state;
 	struct fleet_node *n = &f->nodes[all->stops % f->conf.nodes];
+	bool replaces = all->stops % 3 == 1;
 
 	n->disk.flush_us = rng_below(&c->rng, 2) * rng_below(&c->rng, FLUSH_US);
+	if (replaces && !await(c, may_replace, n, "the repair has ended"))
+		return;
 	if (!await(c, may_stop, n, "it may stop"))
 		return;
 	if (st_rowlocks_ever_revoked(n->node))
 		run_fail(
 		    c->run, "%s has missed a renewal or an UNLOCK", n->addr);
 	all->boots = sim_host_boots(n->host);
-	if (all->stops++ % 3 == 1) {
+	all->stops++;
+	if (replaces) {
 		n->wipe = true;
 		must(c, &untimed,
 		    arena_printf(c->arena, "ALTER CLUSTER REMOVE NODE '%u'",
@@ -293,11 +311,14 @@ static void
 keep(struct client *c)
 {
 	struct backup_job *j = backup_job_start(c, 0);
+	struct calm *all = c->run->state;
 
 	if (j && !backup_job_join(c, j))
 		run_fail(c->run, "a backup has failed: %s", j->result.message);
 	client_sleep(c, rng_exp(&c->rng, 3 * SECOND));
+	all->repair_us = sim_now(c->run->sim);
 	must(c, &untimed, "REPAIR CLUSTER");
+	all->repair_us = 0;
 	if (c->run->fleet->conf.merge_after_us)
 		grow_and_shrink(c);
 	client_sleep(c, rng_exp(&c->rng, 3 * SECOND));

@@ -56,9 +56,6 @@ class LostRowLock(Failed):
     """Another client has passed a row lock. Its holder then rolls back."""
 
 
-LOST_LOCK = LostRowLock, psycopg2.errors.SerializationFailure
-
-
 class Session:
     def __init__(self, clients: "Clients", number: int) -> None:
         self.clients, self.number = clients, number
@@ -149,6 +146,14 @@ def add_line(s: Session) -> None:
     if adds:
         s.run(insert)
     s.commit("lines", adds)
+
+
+def follows_from_lost_lock(transaction: Callable[[Session], None], e: object) -> bool:
+    """Only the lock of an invoice orders the writers of its lines. Without it, one
+    can hold the lines and another the invoice, and each waits for the other."""
+    if isinstance(e, psycopg2.errors.DeadlockDetected):
+        return transaction in (close_invoice, add_line)
+    return isinstance(e, (LostRowLock, psycopg2.errors.SerializationFailure))
 
 
 def run_job(s: Session) -> None:
@@ -308,7 +313,7 @@ class Clients:
                 s.run("set search_path = " + s.layout)
                 transaction(s)
             except (psycopg2.Error, Failed, LookupError, TypeError) as e:
-                if self.may_lose_locks and isinstance(e, LOST_LOCK):
+                if self.may_lose_locks and follows_from_lost_lock(transaction, e):
                     with self.mutex:
                         self.lost_locks += 1
                 else:

@@ -74,16 +74,30 @@ struct guard_state {
 	unsigned depth[GUARD_RECURSIONS];
 	unsigned tick;       /* guard_ticks at the last poll */
 	unsigned ticks_seen; /* since the fiber was resumed */
+	uint64_t steps;      /* see guard_count */
 };
 extern _Thread_local struct guard_state guard_state;
 extern atomic_uint guard_ticks;
 void guard_poll_slow(void);
+
+/* Adds to the fiber's work, which tests read with skaidb_steps(). Each poll is
+ * one step. Builds for users count nothing. */
+static inline void
+guard_count(size_t steps)
+{
+#ifdef FAULT_FUNCTIONS
+	guard_state.steps += steps;
+#else
+	(void)steps;
+#endif
+}
 
 /* For every loop whose length the input decides. It may yield or not return, so
  * the caller must hold no pointer into a cache of the thread. */
 static inline void
 guard_poll(void)
 {
+	guard_count(1);
 	if (__builtin_expect(atomic_load_explicit(&guard_ticks,
 				 memory_order_relaxed) != guard_state.tick,
 		0))

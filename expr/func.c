@@ -104,8 +104,8 @@ index_all(void)
 {
 	const struct ex_funcs *area;
 
-	if (ex_fault_function)
-		index_one(ex_fault_function);
+	for (size_t i = 0; i < ex_n_fault_functions; i++)
+		index_one(&ex_fault_functions[i]);
 	for (size_t i = 0; (area = ex_area_at(i)); i++)
 		for (size_t j = 0; j < area->n; j++)
 			index_one(&area->p[j]);
@@ -187,7 +187,7 @@ ex_properties_named(struct str name)
 const struct ex_func *
 ex_func_at(size_t n)
 {
-	n += ex_fault_function != NULL;
+	n += ex_n_fault_functions;
 	return n < n_all ? all[n] : NULL;
 }
 

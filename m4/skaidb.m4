@@ -58,7 +58,8 @@ SK_SWITCH([arena-debug], [each arena piece is a malloc of its own], [
     AC_DEFINE([ARENA_DEBUG], [1], [Each arena piece is a malloc of its own])])
 SK_SWITCH([mutations], [TEST ONLY: switches that break one rule each], [
     AC_DEFINE([MUTATIONS], [1], [Switches that break one rule each])])
-SK_SWITCH([fault-functions], [TEST ONLY: an SQL function that crashes], [])
+SK_SWITCH([fault-functions], [TEST ONLY: SQL functions that crash or count steps], [
+    AC_DEFINE([FAULT_FUNCTIONS], [1], [SQL functions for tests])])
 AM_CONDITIONAL([FAULT_FUNCTIONS], [test "$enable_fault_functions" != no])
 SK_SWITCH([coverage], [gcov], [SK_CFLAGS="$SK_CFLAGS --coverage"
     SK_HARDEN_LD="$SK_HARDEN_LD --coverage" SK_FORTIFY=])

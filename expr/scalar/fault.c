@@ -113,6 +113,17 @@ BODY(fault)
 	return cause(ctx->arena, what, args[1].u.i);
 }
 
-static const struct ex_func function =
-    FN(1099000, "skaidb_fault", fault, EX_INT8, EX_TEXT, EX_INT8);
-const struct ex_func *const ex_fault_function = &function;
+BODY(steps)
+{
+	UNUSED(ctx);
+	UNUSED(args);
+	UNUSED(n);
+	ex_set_int(out, (int64_t)guard_state.steps);
+	return NULL;
+}
+
+static const struct ex_func functions[] = {
+    FN(1099000, "skaidb_fault", fault, EX_INT8, EX_TEXT, EX_INT8),
+    FN_VOLATILE(1099001, "skaidb_steps", steps, EX_INT8)};
+const struct ex_func *const ex_fault_functions = functions;
+const size_t ex_n_fault_functions = sizeof functions / sizeof *functions;

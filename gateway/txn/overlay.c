@@ -4,6 +4,7 @@
 #include "gateway/txn/overlay.h"
 
 #include "base/arena_evict.h"
+#include "base/guard.h"
 #include "base/guard_copy.h"
 #include "base/map.h"
 #include "base/mutate.h"
@@ -611,6 +612,7 @@ gw_overlay_any(const struct gw_overlay *o, uint32_t table, struct str key)
 static const struct gw_row_change *
 within(uint32_t table, const struct gw_row_change *c)
 {
+	guard_count(1);
 	return c && c->table->t->id == table ? c : NULL;
 }
 

@@ -62,7 +62,7 @@ poison_setup(struct client *c)
 	run = c->run;
 	rounds = 0;
 	ex_fault_hook = crash;
-	if (!ex_fault_function)
+	if (!ex_n_fault_functions)
 		run_fail(run, "this build has no skaidb_fault()");
 	while (!fleet_catalog_is_grown(run->fleet))
 		client_sleep(c, 100000);

@@ -13,6 +13,8 @@
 
 #include "expr/val.h"
 
+struct ex_outline;
+
 enum ex_type_kind { /* numbers are stored */
 	EX_KIND_BUILTIN = 0,
 	EX_KIND_ENUM = 1,
@@ -111,6 +113,8 @@ struct ex_user_types {
 	void (*to_present)(void *arg, bool for_keys, struct ex_refit *out);
 	/* For ex_has_former_rules (input.h). May be NULL. */
 	bool (*former_rules)(void *arg);
+	/* For ex_outline_of (outline.h). May be NULL. */
+	struct ex_outline *(*outline)(void *arg, struct str bytes);
 };
 
 /* Sets the hook of the calling fiber (of the thread, outside fibers); NULL

@@ -1,10 +1,9 @@
 /* Reading, building and validating the flat form of arrays. */
 #include "expr/array/array_int.h"
+#include "expr/outline.h"
 #include "expr/type_impl.h"
 
 #define FORMAT 1
-/* Bytes that the header takes at most. */
-#define HEAD_MAX (8 + 10 * EX_DIMS_MAX)
 
 /* ---- dimensions ---- */
 
@@ -118,6 +117,44 @@ ex_array_skip(struct ex_array *r, uint32_t n)
 	ASSERT(cur_ok(&r->items));
 }
 
+/* The outline counts from the first item, because the header can grow. */
+void
+ex_array_seek(struct ex_array *r, struct ex_outline *o, uint32_t n)
+{
+	size_t all = r->items.left;
+
+	if (!o) {
+		ex_array_skip(r, n);
+		return;
+	}
+	if (!o->n)
+		ex_outline_add(o, 0);
+	(void)cur_bytes(&r->items, o->starts[n < o->n ? n : o->n - 1]);
+	while (o->n <= n) {
+		ex_array_skip(r, 1);
+		ex_outline_add(o, all - r->items.left);
+	}
+	ASSERT(cur_ok(&r->items));
+}
+
+bool
+ex_array_position(const struct ex_dims *dims, const int64_t *subscripts,
+    uint32_t n, uint32_t *out)
+{
+	*out = 0;
+	if (!n || n != (uint32_t)dims->n)
+		return false;
+	for (uint32_t i = 0; i < n; i++) {
+		int64_t at = subscripts[i], lower = dims->lower[i];
+
+		if (at < lower || at >= lower + dims->length[i])
+			return false;
+		*out =
+		    *out * (uint32_t)dims->length[i] + (uint32_t)(at - lower);
+	}
+	return true;
+}
+
 struct val *
 ex_array_values(struct arena *a, struct val v, uint32_t *n)
 {
@@ -178,7 +215,7 @@ ex_array_begin(struct ex_array_builder *b, struct arena *a, uint32_t elem)
 static struct err *
 grown(struct ex_array_builder *b, size_t cap, unsigned depth)
 {
-	size_t size = b->items.len + HEAD_MAX;
+	size_t size = b->items.len + EX_ARRAY_HEAD_MAX;
 
 	if (depth > b->depth)
 		b->depth = (uint8_t)depth;

@@ -15,6 +15,8 @@
 #define EX_DIMS_MAX     6
 #define EX_ELEMENTS_MAX 134217727
 
+struct ex_outline;
+
 struct ex_dims {
 	int n;
 	int32_t length[EX_DIMS_MAX];
@@ -38,6 +40,14 @@ bool ex_array_next(struct ex_array *r, struct val *out);
 void ex_array_skip(struct ex_array *r, uint32_t n);
 /* All elements of v in storage order. */
 struct val *ex_array_values(struct arena *a, struct val v, uint32_t *n);
+
+/* Changes the element of *array that has these n subscripts, or adds one right
+ * behind a list, in place. `bytes` is the array's buffer of `room` bytes, and
+ * `o` its outline or NULL. Returns false, and changes nothing, for any other
+ * assignment. */
+bool ex_array_put(struct arena *scratch, struct val *array, char *bytes,
+    size_t room, struct ex_outline *o, const int64_t *subscripts, uint32_t n,
+    struct val v);
 
 /* An array being built. Elements are copied as they are added. */
 struct ex_array_builder {

@@ -1,6 +1,7 @@
 /* Functions that describe, build and change arrays. */
 #include "base/guard.h"
 #include "expr/array/array_int.h"
+#include "expr/array/syntax.h"
 #include "expr/func_int.h"
 
 /* ---- dimensions ---- */
@@ -298,7 +299,7 @@ static const struct ex_func funcs[] = {
     FN(2091, "array_lower", array_lower, EX_INT4, A, EX_INT4),
     FN(2092, "array_upper", array_upper, EX_INT4, A, EX_INT4),
     FN_ROBUST(2176, "array_length", array_length, EX_INT4, A, EX_INT4),
-    {FN_HEAD(378, "array_append", CA, CA, C), .fn = array_append,
+    {FN_HEAD(EX_FN_ARRAY_APPEND, "array_append", CA, CA, C), .fn = array_append,
 	.properties = EX_ROBUST},
     {FN_HEAD(379, "array_prepend", CA, C, CA), .fn = array_prepend,
 	.properties = EX_ROBUST},

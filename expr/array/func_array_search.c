@@ -3,6 +3,7 @@
 
 #include "base/guard.h"
 #include "expr/array/array_int.h"
+#include "expr/array/syntax.h"
 #include "expr/func_int.h"
 #include "expr/record/record.h"
 
@@ -257,7 +258,7 @@ static const struct ex_func funcs[] = {
     FN(382, "btarraycmp", array_order, EX_INT4, A, A),
     FN(515, "array_larger", array_larger, A, A, A),
     FN(516, "array_smaller", array_smaller, A, A, A),
-    FN_SAFE(2747, "arrayoverlap", array_overlap, EX_BOOL, A, A),
+    FN_SAFE(EX_FN_ARRAY_OVERLAP, "arrayoverlap", array_overlap, EX_BOOL, A, A),
     FN_SAFE(2748, "arraycontains", array_contains, EX_BOOL, A, A),
     FN_SAFE(2749, "arraycontained", array_contained, EX_BOOL, A, A),
     FN_NULLS(3277, "array_position", array_position, I, EX_INT4, CA, C),

@@ -3,6 +3,7 @@
 #include "expr/array/array_int.h"
 #include "expr/array/syntax.h"
 #include "expr/func_int.h"
+#include "expr/outline.h"
 
 static struct err *
 bad_subscript(const struct ex_ctx *ctx, const char *message)
@@ -65,19 +66,15 @@ BODY(make_array)
 BODY(get_element)
 {
 	struct ex_array r = ex_array_open(args[0]);
-	int64_t offset = 0;
+	int64_t subscripts[EX_DIMS_MAX];
+	uint32_t position;
 
 	UNUSED(ctx);
-	if (!r.n || n - 1 != (uint32_t)r.dims.n)
+	for (uint32_t i = 1; i < n && i <= EX_DIMS_MAX; i++)
+		subscripts[i - 1] = args[i].u.i;
+	if (!ex_array_position(&r.dims, subscripts, n - 1, &position))
 		return NULL;
-	for (int i = 0; i < r.dims.n; i++) {
-		int64_t at = args[i + 1].u.i, lower = r.dims.lower[i];
-
-		if (at < lower || at >= lower + r.dims.length[i])
-			return NULL;
-		offset = offset * r.dims.length[i] + (at - lower);
-	}
-	ex_array_skip(&r, (uint32_t)offset);
+	ex_array_seek(&r, ex_outline_of(args[0].u.s), position);
 	(void)ex_array_next(&r, out);
 	return NULL;
 }
@@ -166,7 +163,13 @@ BODY(get_slice)
 	}
 	if (empty)
 		return ex_array_finish(&b, ctx->arena, NULL, out);
-	for (; ex_array_next(&r, &v); (void)box_step(&all, at.lower))
+	/* Only the first dimension's part is contiguous. */
+	ex_array_seek(&r, ex_outline_of(args[0].u.s),
+	    (uint32_t)(part.lower[0] - all.lower[0]) *
+		(r.n / (uint32_t)r.dims.length[0]));
+	for (at.lower[0] = part.lower[0];
+	     at.lower[0] <= part.upper[0] && ex_array_next(&r, &v);
+	     (void)box_step(&all, at.lower))
 		if (box_has(&part, at.lower))
 			TRY(ex_array_add(&b, v));
 	dims = dims_of(&part);

@@ -17,4 +17,8 @@
  * that is left out. */
 #define EX_NO_BOUND INT64_MIN
 
+/* The functions of `array || element` and of &&. */
+#define EX_FN_ARRAY_APPEND  378u
+#define EX_FN_ARRAY_OVERLAP 2747u
+
 #endif

@@ -22,13 +22,15 @@ invalid(const struct ex_ctx *ctx, const char *what)
 
 /* Element i of an array, from the end when negative; NULL p if none. */
 static struct err *
-element(const struct ex_ctx *ctx, struct str v, int64_t i, struct str *out)
+element(const struct ex_ctx *ctx, uint32_t type, struct str v, int64_t i,
+    struct str *out)
 {
 	struct json_iter it = json_iter(v);
 	struct str key, val;
 
 	*out = STR_NONE;
-	if (json_kind(v) != JSON_ARRAY)
+	if (json_kind(v) != JSON_ARRAY ||
+	    (type == EX_JSONB && jsonb_outline_element(v, i, out)))
 		return NULL;
 	if (i < 0) {
 		int64_t count = 0;
@@ -45,15 +47,23 @@ element(const struct ex_ctx *ctx, struct str v, int64_t i, struct str *out)
 	return it.bad ? malformed(ctx) : NULL;
 }
 
+static struct err *
+member(const struct ex_ctx *ctx, uint32_t type, struct str v, struct str name,
+    struct str *out)
+{
+	if (type == EX_JSONB &&
+	    (jsonb_outline_member(ctx->arena, v, name, out) ||
+		jsonb_find_member(v, name, out)))
+		return NULL;
+	return ex_json_member(ctx->arena, v, name, out);
+}
+
 BODY(json_field)
 {
 	struct str part;
 
 	UNUSED(n);
-	if (args[0].type != EX_JSONB ||
-	    !jsonb_find_member(args[0].u.s, args[1].u.s, &part))
-		TRY(ex_json_member(
-		    ctx->arena, args[0].u.s, args[1].u.s, &part));
+	TRY(member(ctx, args[0].type, args[0].u.s, args[1].u.s, &part));
 	return ex_json_part(ctx->arena, part, out);
 }
 
@@ -73,7 +83,8 @@ BODY(json_element)
 
 	UNUSED(n);
 	if (!is_scalar_element(&args[0], args[1].u.i))
-		TRY(element(ctx, args[0].u.s, args[1].u.i, &part));
+		TRY(element(
+		    ctx, args[0].type, args[0].u.s, args[1].u.i, &part));
 	return ex_json_part(ctx->arena, part, out);
 }
 
@@ -82,10 +93,11 @@ BODY(json_element)
 /* With `lenient` an index is read as PostgreSQL does. Without, as the functions
  * on text paths always have, since indexes may hold their results. */
 static struct err *
-follow(const struct ex_ctx *ctx, struct str v, const struct json_path *path,
+follow(const struct ex_ctx *ctx, struct val whole, const struct json_path *path,
     bool lenient, struct val *out)
 {
 	struct ex_work work = {0};
+	struct str v = whole.u.s;
 
 	for (uint32_t i = 0; i < path->n && v.p; i++) {
 		struct str step = path->step[i];
@@ -94,10 +106,10 @@ follow(const struct ex_ctx *ctx, struct str v, const struct json_path *path,
 		if (i > JSON_LONG_LOOP)
 			TRY(ex_work_check(ctx, &work, "JSON path"));
 		if (step.p && json_kind(v) == JSON_OBJECT)
-			TRY(ex_json_member(ctx->arena, v, step, &v));
+			TRY(member(ctx, whole.type, v, step, &v));
 		else if (lenient ? ex_json_subscript(step, &at)
 				 : json_path_index(step, &at))
-			TRY(element(ctx, v, at, &v));
+			TRY(element(ctx, whole.type, v, at, &v));
 		else
 			return NULL;
 	}
@@ -110,14 +122,14 @@ BODY(json_path)
 
 	UNUSED(n);
 	TRY(ex_json_path_of(ctx->arena, args[1], false, &path));
-	return follow(ctx, args[0].u.s, &path, args[1].type != EX_TEXT, out);
+	return follow(ctx, args[0], &path, args[1].type != EX_TEXT, out);
 }
 
 BODY(json_steps)
 {
 	struct json_path path = ex_json_steps(ctx->arena, args + 1, n - 1);
 
-	return follow(ctx, args[0].u.s, &path, true, out);
+	return follow(ctx, args[0], &path, true, out);
 }
 
 void
@@ -170,8 +182,10 @@ BODY(json_array_length)
 		return invalid(ctx, "cannot get array length of a non-array");
 	if (k != JSON_ARRAY)
 		return invalid(ctx, "cannot get array length of a scalar");
-	while (json_next(&it, &key, &val))
-		count++;
+	if (args[0].type != EX_JSONB ||
+	    !jsonb_outline_length(args[0].u.s, &count))
+		while (json_next(&it, &key, &val))
+			count++;
 	ex_set_int(out, count);
 	return it.bad ? malformed(ctx) : NULL;
 }
@@ -184,6 +198,10 @@ has(const struct ex_ctx *ctx, struct str v, struct str name, bool *out)
 	struct str key, val, text;
 
 	*out = false;
+	if (jsonb_outline_member(ctx->arena, v, name, &val)) {
+		*out = val.p != NULL;
+		return NULL;
+	}
 	if (json_kind(v) == JSON_STRING) {
 		if (!json_unquote(ctx->arena, v, &text))
 			return malformed(ctx);

@@ -40,6 +40,14 @@ bool json_next(struct json_iter *it, struct str *key, struct str *val);
  * Returns false if the value is too long, or the name would need escapes. */
 bool jsonb_find_member(struct str v, struct str name, struct str *out);
 
+/* These answer for a jsonb value that has an outline (expr/outline.h), and
+ * otherwise return false. out->p is NULL if there is no such part. A negative i
+ * counts from the end of the array. */
+bool jsonb_outline_element(struct str v, int64_t i, struct str *out);
+bool jsonb_outline_member(
+    struct arena *a, struct str v, struct str name, struct str *out);
+bool jsonb_outline_length(struct str v, int64_t *out);
+
 /* The text of a raw string; false when malformed. */
 bool json_unquote(struct arena *a, struct str raw, struct str *out);
 

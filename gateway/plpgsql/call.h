@@ -49,6 +49,8 @@ struct err *gw_pl_check(
 struct err *gw_pl_check_types(
     struct gw_session *s, struct arena *a, const struct cl_routine *routine);
 gw_command gw_pl_do;
+/* For ex_outline_of: finds the bytes in a variable of a running routine. */
+struct ex_outline *gw_pl_outline(struct gw_session *s, struct str bytes);
 /* Whether RAISE or ASSERT has made the error, so that a routine may have chosen
  * its texts. */
 bool gw_pl_has_raised(const struct err *e);

@@ -118,6 +118,8 @@ struct pl_rows {
 	uint64_t batch;
 	const struct pl_stmt *loop;
 	bool predicted; /* the loop is expected to set no parameter */
+	/* The query is open only because the loop may end early. */
+	bool on_demand;
 };
 
 enum pl_flow { PL_FLOW_NEXT, PL_FLOW_EXIT, PL_FLOW_CONTINUE, PL_FLOW_RETURN };
@@ -152,7 +154,8 @@ struct pl_frame {
 	const struct pl_stmt *at;
 	struct pl_running running;
 	bool entered;
-	bool has_steps; /* it outlasts any speculation that is running */
+	bool has_arguments; /* no longer those of an earlier call */
+	bool has_steps;     /* it outlasts any speculation that is running */
 	uint32_t subtransactions;
 	bool broken; /* a rollback has failed: no handler may run */
 	enum pl_flow flow;
@@ -168,6 +171,9 @@ struct pl_frame {
 	struct arena *refitted;
 	struct pl_former *former; /* by pl_var.index */
 	struct err *unfit;        /* why a variable could not be converted */
+	/* See pl_outline.c. Both are NULL until a long value is searched. */
+	struct arena *outlined;
+	struct pl_outlines *outlines; /* by pl_var.index */
 };
 
 /* ---- pl_cache.c ---- */
@@ -196,6 +202,14 @@ gw_pl_settings(struct pl_frame *f)
 	if (!f->has_settings)
 		gw_pl_load_settings(f);
 	return &f->ex;
+}
+
+/* Other bytes were lent to the variable, and outlive the frame. */
+static inline bool
+gw_pl_is_in_buffer(const struct pl_slot *slot, struct val v)
+{
+	return !v.null && slot->arena && val_has_bytes(v.type) &&
+	       v.u.s.p == slot->bytes;
 }
 
 /* The base type and domain of a declared OID; 42704 if it was dropped. */
@@ -233,6 +247,17 @@ struct err *gw_pl_assign_row(struct pl_frame *f, struct arena *a,
 /* Sets the shape of a `record` variable to that of v, which is not NULL. */
 void gw_pl_reshape(struct pl_frame *f, struct arena *a, uint32_t i,
     struct val v, const uint32_t *collations);
+
+/* ---- pl_outline.c ---- */
+
+/* Precedes any change of the bytes in the buffer of variable i. */
+void gw_pl_forget_outlines(struct pl_frame *f, uint32_t i);
+/* Whether gw_pl_put_element may work on the variable. */
+bool gw_pl_owns_array(const struct pl_frame *f, const struct pl_var *var);
+/* As ex_array_put, for a value that has the type of the elements. */
+bool gw_pl_put_element(struct pl_frame *f, struct arena *a,
+    const struct pl_var *var, const int64_t *subscripts, uint32_t n,
+    struct val v);
 
 /* ---- pl_layout.c ---- */
 

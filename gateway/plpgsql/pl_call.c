@@ -70,6 +70,7 @@ run_body(struct pl_frame *f)
 
 	TRY(gw_pl_during(f, store_arguments(f, f->result_arena), 0,
 	    "while storing call arguments into local variables"));
+	f->has_arguments = true;
 	TRY(gw_pl_run(f, f->program->block));
 	if (fn->returns_set || f->has_result)
 		return NULL;
@@ -106,6 +107,7 @@ gw_pl_invoke(struct gw_session *s, struct arena *a, struct pl_instance *in,
 	else if (f.has_result)
 		*out = f.result;
 	gw_pl_layout_end(&f);
+	arena_free(f.outlined);
 	arena_free(f.scratch);
 	return e;
 }

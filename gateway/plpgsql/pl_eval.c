@@ -1,4 +1,7 @@
 /* Prepares the SQL of a program, and evaluates its expressions. */
+#include "expr/array/array.h"
+#include "expr/array/syntax.h"
+#include "expr/func.h"
 #include "gateway/plpgsql/frame.h"
 #include "sql/access/need.h"
 
@@ -241,6 +244,36 @@ gw_pl_test(
 	return NULL;
 }
 
+/* Whether the expression is array_append(var, ...), or the same with ||. */
+static bool
+appends_to(const struct pl_cached *c, const struct pl_var *var)
+{
+	const struct expr *e = c->cast;
+
+	return e->node == EX_CALL && !e->u.func->stored &&
+	       e->u.func->id == EX_FN_ARRAY_APPEND &&
+	       e->args[0]->node == EX_COLUMN &&
+	       e->args[0]->u.col == var->index && !c->simple.has_effects;
+}
+
+static struct err *
+append(struct pl_frame *f, struct arena *a, const struct pl_cached *c,
+    const struct pl_var *var)
+{
+	struct ex_array array = ex_array_open(f->values[var->index]);
+	int64_t next = (int64_t)array.dims.lower[0] + array.n;
+	struct expr *args[2] = {c->cast->args[0]}, call = *c->cast;
+	struct val v;
+
+	TRY(directly(f, a, c, call.args[1], &v));
+	if (gw_pl_put_element(f, a, var, &next, 1, v))
+		return NULL;
+	args[1] = ex_const(a, v);
+	call.args = args;
+	TRY(directly(f, a, c, &call, &v));
+	return gw_pl_store(f, a, var, v);
+}
+
 struct err *
 gw_pl_eval_into(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
     const struct pl_var *var)
@@ -256,6 +289,9 @@ gw_pl_eval_into(struct pl_frame *f, struct arena *a, const struct pl_sql *sql,
 		    c->plan->arena, gw_pl_settings(f), c->simple.expr, to);
 		c->cast_to = to;
 	}
+	if (c->direct && c->cast && appends_to(c, var) &&
+	    gw_pl_owns_array(f, var))
+		return append(f, a, c, var);
 	if (c->direct && c->cast) {
 		TRY(directly(f, a, c, c->cast, &v));
 		return gw_pl_store(f, a, var, v);

@@ -15,14 +15,6 @@ struct pl_saved {
 	struct pl_former *former; /* or NULL */
 };
 
-/* Other bytes were lent to the variable, and outlive the frame. */
-static bool
-is_in_buffer(const struct pl_slot *slot, struct val v)
-{
-	return !v.null && slot->arena && val_has_bytes(v.type) &&
-	       v.u.s.p == slot->bytes;
-}
-
 struct pl_saved *
 gw_pl_save(const struct pl_frame *f, struct arena *a)
 {
@@ -33,7 +25,7 @@ gw_pl_save(const struct pl_frame *f, struct arena *a)
 	saved->slots = arena_dup(a, f->slots, n * sizeof *f->slots);
 	saved->values = arena_dup(a, f->values, n * sizeof *f->values);
 	for (uint32_t i = 0; i < n; i++)
-		if (is_in_buffer(&f->slots[i], f->values[i]))
+		if (gw_pl_is_in_buffer(&f->slots[i], f->values[i]))
 			saved->values[i] = val_copy(a, f->values[i]);
 		else
 			saved->slots[i].arena = NULL;

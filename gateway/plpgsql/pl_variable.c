@@ -1,5 +1,7 @@
 /* Variables: their types, and assignment. */
+#include "base/guard.h"
 #include "cluster/catalog_kind.h"
+#include "expr/array/array.h"
 #include "expr/guarded.h"
 #include "expr/input.h"
 #include "expr/record/record.h"
@@ -362,6 +364,8 @@ keep_bytes(struct pl_frame *f, struct pl_slot *slot, struct str bytes)
 {
 	struct arena *old = NULL;
 
+	gw_pl_forget_outlines(f, (uint32_t)(slot - f->slots));
+	guard_count(bytes.len / BUFFER_MIN);
 	if (!slot->arena || bytes.len > slot->room ||
 	    slot->room / 4 > bytes.len + BUFFER_MIN) {
 		old = slot->arena;
@@ -411,8 +415,12 @@ gw_pl_reset_variable(
 	slot->shape = was->shape;
 	slot->origin = was->origin;
 	slot->unassigned = was->unassigned;
+	/* A value that has not changed keeps its outlines. */
 	if (was->arena)
-		v.u.s = keep_bytes(f, slot, v.u.s);
+		v.u.s = gw_pl_is_in_buffer(slot, f->values[i]) &&
+				str_eq(f->values[i].u.s, v.u.s)
+			    ? f->values[i].u.s
+			    : keep_bytes(f, slot, v.u.s);
 	f->values[i] = v;
 }
 
@@ -484,10 +492,40 @@ struct assignment {
 	struct arena *a;
 	const struct pl_target *target;
 	struct val value;
+	bool *
+	    in_place; /* is set if that has changed the variable; may be NULL */
 };
 
 static struct err *replace(const struct assignment *s,
     const struct pl_step *step, struct sql_declared to, struct val *old);
+
+/* Assigns one element without copying the variable's array, if it can. */
+static struct err *
+put_in_place(const struct assignment *s, const struct pl_step *step,
+    const struct val *bounds, struct sql_declared element, struct val *part)
+{
+	const struct pl_var *var = s->target->var;
+	uint32_t n = step->bounds.n / 2;
+	int64_t subscripts[EX_DIMS_MAX];
+	struct val v;
+
+	if (step != s->target->path || step->colons || n > EX_DIMS_MAX ||
+	    !gw_pl_owns_array(s->f, var))
+		return NULL;
+	for (uint32_t i = 0; i < n; i++) {
+		v = bounds[2 * i + 1];
+		if (v.null || (v.type != EX_INT2 && v.type != EX_INT4 &&
+				  v.type != EX_INT8))
+			return NULL;
+		subscripts[i] = v.u.i;
+	}
+	/* The caller goes on from *part, so a user's cast runs only once. */
+	TRY(sql_pl_convert(s->a, gw_pl_settings(s->f), *part,
+	    (struct sql_declared){element.type, -1, 0}, part));
+	TRY(sql_pl_convert(s->a, gw_pl_settings(s->f), *part, element, &v));
+	*s->in_place = gw_pl_put_element(s->f, s->a, var, subscripts, n, v);
+	return NULL;
+}
 
 static struct err *
 replace_element(const struct assignment *s, const struct pl_step *step,
@@ -508,6 +546,10 @@ replace_element(const struct assignment *s, const struct pl_step *step,
 	if (!step->colons)
 		to.type = ex_type_elem(to.type);
 	TRY(replace(s, step->next, to, &part));
+	if (s->in_place)
+		TRY(put_in_place(s, step, bounds, to, &part));
+	if (s->in_place && *s->in_place)
+		return NULL;
 	env.ex = gw_pl_settings(s->f);
 	env.catalog = gw_txn_catalog(s->f->session);
 	return sql_pl_subscript(s->a, &env, step, bounds, true, old, &part);
@@ -618,12 +660,15 @@ static struct err *
 assign(struct pl_frame *f, struct arena *a, const struct pl_target *t,
     struct val v)
 {
-	struct assignment s = {f, a, t, v};
+	bool in_place = false;
+	struct assignment s = {f, a, t, v, &in_place};
 	struct val whole = f->values[t->var->index];
 	const struct ex_shape *shape = f->slots[t->var->index].shape;
 	uint32_t origin = f->slots[t->var->index].origin;
 
 	TRY(replace(&s, t->path, f->slots[t->var->index].type, &whole));
+	if (in_place)
+		return NULL;
 	TRY(set_collated(
 	    f, a, t->var, whole, t->path && shape ? shape->collations : NULL));
 	if (t->path)
@@ -652,7 +697,7 @@ assign_beside_former(struct pl_frame *f, struct arena *a,
 	/* Without a path, the names come from the value. */
 	const struct pl_target bare = {.var = t->var};
 
-	TRY(lost ? replace(&(struct assignment){f, a, &bare, v}, t->path,
+	TRY(lost ? replace(&(struct assignment){f, a, &bare, v, NULL}, t->path,
 		       (struct sql_declared){.typmod = -1}, &was.named)
 		 : assign(f, a, t, v));
 	return gw_pl_merge_former(f, a, i, was, lost);

@@ -3,6 +3,7 @@
 #include "base/guard.h"
 #include "cluster/hierarchy.h"
 #include "expr/upgrade/convert.h"
+#include "gateway/plpgsql/call.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/layout.h"
@@ -205,6 +206,12 @@ to_json_ev(void *arg, struct arena *a, struct val *v)
 	return e;
 }
 
+static struct ex_outline *
+outline_ev(void *arg, struct str bytes)
+{
+	return gw_pl_outline(((struct gw_types *)arg)->session, bytes);
+}
+
 struct gw_types *
 gw_types_new(struct gw_session *s)
 {
@@ -224,6 +231,7 @@ gw_types_new(struct gw_session *s)
 	    .level = level_ev,
 	    .value_level = value_level_ev,
 	    .former_rules = former_rules_ev,
+	    .outline = outline_ev,
 	    .arg = t};
 	t->session = s;
 	t->domains = sql_domains_new(s->arena);

@@ -666,6 +666,19 @@ sql_ask(struct sql_cursor *c, uint64_t n)
 	c->exec->asked = n;
 }
 
+bool
+sql_has_read_input(const struct sql_cursor *c)
+{
+	for (const struct sql_node *n = c->root; n; n = n->left) {
+		const struct sql_plan_node *p = n->plan;
+
+		if (p && ((p->kind == SQL_PLAN_SORT && !p->u.sort.presorted) ||
+			     (p->kind == SQL_PLAN_AGG && !p->u.agg.n_run_keys)))
+			return true;
+	}
+	return false;
+}
+
 struct err *
 sql_next(struct sql_cursor *c, struct arena *row, struct val **vals)
 {

@@ -164,6 +164,7 @@ struct sql_scan_req {
 	 * the program would make of it. */
 	const struct ex_program *program;
 	uint64_t limit; /* 0 = none; a promise not to want more */
+	double rows;    /* a hint: it reads about so many; 0: unknown */
 	/* A hint for an ordered scan without a limit: only the first rows of
 	 * each key prefix are wanted (cluster/skip.h). 0: all are. */
 	uint64_t skip;

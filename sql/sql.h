@@ -209,6 +209,8 @@ struct err *sql_open(struct arena *a, const struct sql_env *env,
 /* The caller is about to take n rows, and may stop there; 0: all that come. A
  * query that locks its rows then locks no others. */
 void sql_ask(struct sql_cursor *c, uint64_t n);
+/* Whether the first row of the query has needed all of its input. */
+bool sql_has_read_input(const struct sql_cursor *c);
 /* The next result row (n_columns values); *vals NULL at the end. The values
  * live in `row` or in the cursor, until the next call on it; the caller resets
  * `row` between rows. Changes are carried out, all of them, at the first

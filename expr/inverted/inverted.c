@@ -17,6 +17,9 @@
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
 
+/* Each value of a list gets a query of its own. */
+#define LIST_MAX 65536u
+
 #define FUNC_TEXT_ILIKE 1633u
 
 /* ---- postings ---- */
@@ -397,7 +400,7 @@ query_of_any(const struct indexed *x, const struct expr *e)
 		    as_stored(test.args[i])->u.col != i)
 			return any;
 	array = ex_array_open(pair[1]->u.con);
-	if (array.n >= EX_TERM_NODES_MAX)
+	if (array.n > LIST_MAX)
 		return any;
 	args = NEW_N(x->arena, struct ex_term_query, array.n + 1);
 	pair[2] = test.args[test.n_args - 1]; /* a threshold, if any */
@@ -418,7 +421,7 @@ query_of(const struct indexed *x, const struct expr *e, uint32_t depth)
 		return query_of_call(x, e);
 	if (e->node == EX_ANY_OF && !ex_index_is_search(x->index))
 		return query_of_any(x, e);
-	if (e->node == EX_IN && e->n_args <= EX_TERM_NODES_MAX &&
+	if (e->node == EX_IN && e->n_args <= LIST_MAX &&
 	    !ex_index_is_search(x->index))
 		return query_of_list(x, e);
 	if ((e->node != EX_AND && e->node != EX_OR && e->node != EX_IS_TRUE) ||
@@ -443,5 +446,5 @@ ex_inverted_query(struct arena *a, const struct cl_index *index,
 
 	if (!ex_code_metric(index, &metric))
 		q = query_of(&x, condition, 0);
-	return ex_term_limit(a, &q);
+	return q;
 }

@@ -52,7 +52,8 @@ void ex_inverted_define(
 bool ex_inverted_is_current(struct arena *scratch, const struct cl_index *x);
 
 /* Returns the query that every row satisfies for which the condition is true.
- * columns[i] is column i of the index over the condition's row, or NULL. */
+ * It may exceed the limits of terms.h. columns[i] is column i of the index over
+ * the condition's row, or NULL. */
 struct ex_term_query ex_inverted_query(struct arena *a,
     const struct cl_index *index, const struct expr *const *columns,
     const struct expr *condition);

@@ -97,6 +97,104 @@ ex_term_limit(struct arena *a, const struct ex_term_query *q)
 	return limited(a, q, 0, &room);
 }
 
+/* ---- long queries ---- */
+
+/* A part leaves some room for the other arguments of an AND. */
+#define PART_NODES_MAX (EX_TERM_NODES_MAX - 64)
+
+struct parts {
+	struct arena *arena;
+	struct ex_term_query *items;
+	uint32_t n, cap;
+};
+
+static size_t
+count_nodes(const struct ex_term_query *q)
+{
+	size_t n = 1;
+
+	for (uint32_t i = 0; has_args(q->op) && i < q->n_args; i++)
+		n += count_nodes(&q->args[i]);
+	return n;
+}
+
+/* Returns false if the part excludes no row. */
+static bool
+add_part(struct parts *to, const struct ex_term_query *q)
+{
+	to->items =
+	    arena_more(to->arena, to->items, to->n, &to->cap, sizeof *q);
+	to->items[to->n] = ex_term_limit(to->arena, q);
+	return to->items[to->n++].op != EX_TERM_ANY;
+}
+
+static bool divide(
+    struct parts *to, const struct ex_term_query *q, uint32_t depth);
+
+static bool
+divide_or(struct parts *to, const struct ex_term_query *q, uint32_t depth)
+{
+	for (uint32_t i = 0; i < q->n_args;) {
+		struct ex_term_query part = {EX_TERM_OR, .args = q->args + i};
+		size_t nodes = 1;
+
+		while (i < q->n_args &&
+		       (nodes += count_nodes(&q->args[i])) <= PART_NODES_MAX) {
+			part.n_args++;
+			i++;
+		}
+		if (!(part.n_args ? add_part(to, &part)
+				  : divide(to, &q->args[i++], depth + 1)))
+			return false;
+	}
+	return true;
+}
+
+/* Divides the first long argument that allows it. Each part precedes the short
+ * arguments, so that the limit cuts only those. */
+static bool
+divide_and(struct parts *to, const struct ex_term_query *q, uint32_t depth)
+{
+	struct ex_term_query both = {EX_TERM_AND, .n_args = 1,
+	    .args = NEW_N(to->arena, struct ex_term_query, q->n_args + 1)};
+	struct parts of = {.arena = to->arena};
+
+	for (uint32_t i = 0; i < q->n_args; i++) {
+		if (count_nodes(&q->args[i]) <= PART_NODES_MAX)
+			both.args[both.n_args++] = q->args[i];
+		else if (!of.n && !divide(&of, &q->args[i], depth + 1))
+			of.n = 0;
+	}
+	for (uint32_t i = 0; i < of.n; i++) {
+		both.args[0] = of.items[i];
+		if (!add_part(to, &both))
+			return false;
+	}
+	return of.n || add_part(to, q);
+}
+
+static bool
+divide(struct parts *to, const struct ex_term_query *q, uint32_t depth)
+{
+	if (depth == EX_TERM_DEPTH_MAX || count_nodes(q) <= EX_TERM_NODES_MAX ||
+	    q->op == EX_TERM_SOME)
+		return add_part(to, q);
+	return (q->op == EX_TERM_OR ? divide_or : divide_and)(to, q, depth);
+}
+
+struct ex_term_query *
+ex_term_divide(struct arena *a, const struct ex_term_query *q, uint32_t *n)
+{
+	struct parts all = {.arena = a};
+
+	if (!divide(&all, q, 0)) {
+		all.n = 0;
+		(void)add_part(&all, q);
+	}
+	*n = all.n;
+	return all.items;
+}
+
 /* ---- long terms ---- */
 
 /* The result is its own short form. */

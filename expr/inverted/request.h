@@ -45,6 +45,10 @@ struct ex_term_query ex_term_some(
 /* Returns a query within the limits of terms.h that follows from q. */
 struct ex_term_query ex_term_limit(
     struct arena *a, const struct ex_term_query *q);
+/* Returns *n such queries, of which a row that satisfies q satisfies one. They
+ * keep the long ORs that ex_term_limit gives up. */
+struct ex_term_query *ex_term_divide(
+    struct arena *a, const struct ex_term_query *q, uint32_t *n);
 
 /* The query must be within the limits. */
 void ex_term_request_encode(struct buf *b, const struct ex_term_request *r);

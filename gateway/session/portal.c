@@ -451,10 +451,31 @@ is_repeatable(const struct gw_portal *p)
 static double
 fetched_fraction(const struct gw_session *s, const struct gw_portal *p)
 {
-	return p->st->for_cursor ? strtod(gw_setting_get(s->settings,
-					      "cursor_tuple_fraction"),
-				       NULL)
-				 : 1;
+	return p->st->for_cursor || p->on_demand
+		   ? strtod(
+			 gw_setting_get(s->settings, "cursor_tuple_fraction"),
+			 NULL)
+		   : 1;
+}
+
+/* As SELECT INTO does. Only a sort keeps a query from starting fast anyway. */
+static bool
+takes_first_row(const struct gw_portal *p)
+{
+	const struct sql_query *q = p->plan->prepared->plan->query;
+
+	return p->run->sink && p->run->max_rows && !p->pauses && q &&
+	       q->n_sort && !q->limit;
+}
+
+static struct sql_reading
+reader_of(const struct gw_session *s, const struct gw_portal *p)
+{
+	return (struct sql_reading){.fraction = fetched_fraction(s, p),
+	    .pauses = true,
+	    .is_cursor = p->st->for_cursor,
+	    .reads_ahead = p->for_loop && !p->on_demand,
+	    .sets_config = !p->on_demand};
 }
 
 /* DDL and maintenance may wait for the parts that a load has prepared early. */
@@ -535,8 +556,12 @@ open_once(struct gw_session *s, struct gw_portal *p)
 	/* Conditions keep the values that access to past rows was checked with.
 	 */
 	if (p->st->for_cursor || (p->pauses && !p->run->checked_settings))
-		pr = sql_with_pauses(p->arena, pr, p->st->for_cursor,
-		    p->for_loop, fetched_fraction(s, p));
+		pr = sql_for_reader(p->arena, pr, reader_of(s, p));
+	else if (p->on_demand)
+		pr = sql_for_reader(p->arena, pr,
+		    (struct sql_reading){.fraction = fetched_fraction(s, p)});
+	else if (takes_first_row(p))
+		pr = sql_for_reader(p->arena, pr, (struct sql_reading){0});
 	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
 	    p->source, &p->run->cursor);
 }
@@ -746,6 +771,12 @@ deliver(struct gw_portal *p, const struct gw_sink *sink, struct arena *row,
 	return sink->row(sink->arg, row, p->plan, vals);
 }
 
+static bool
+is_worth_finishing(const struct gw_portal *p)
+{
+	return p->on_demand && !p->pauses && sql_has_read_input(p->run->cursor);
+}
+
 static struct err *
 run_rows(struct gw_session *s, struct gw_portal *p, const struct request *r,
     bool *more)
@@ -757,7 +788,7 @@ run_rows(struct gw_session *s, struct gw_portal *p, const struct request *r,
 	for (uint64_t n = 0;; n++) {
 		struct val *vals;
 
-		if (r->max_rows && n == r->max_rows) {
+		if (r->max_rows && n == r->max_rows && !is_worth_finishing(p)) {
 			TRY_TO(out, e, gw_txn_snapshot_suspend(p, row));
 			*more = true;
 			e = gw_portal_pause(s, p);

@@ -65,6 +65,10 @@ struct gw_portal {
 	uint32_t n_params;
 	bool pauses;   /* other statements may run between its rows */
 	bool for_loop; /* a FOR loop runs them */
+	/* A loop that sets no parameter may need only its first rows. Unless
+	 * the query pauses, a row limit is void once it has read all its input.
+	 */
+	bool on_demand;
 	struct ex_env ex;
 	uint32_t path[16];
 	struct sql_env env;

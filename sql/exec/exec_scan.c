@@ -4,6 +4,7 @@
 #include "base/guard_copy.h"
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/scan_hints.h"
 #include "expr/table.h"
 #include "sql/access/usage.h"
 #include "sql/bind/modify/carried.h"
@@ -35,6 +36,7 @@ struct scan {
 	struct sql_scan_ahead *ahead; /* for subqueries in `residual` */
 	bool probed;
 	struct map *seen; /* primary keys, if a row may come twice; or NULL */
+	uint32_t passes;  /* of access.passes, those that have begun */
 	bool begun;
 	struct sql_window_rows cached;
 	/* a batch of points */
@@ -334,6 +336,46 @@ range_close(struct scan *s)
 	s->open = NULL;
 }
 
+/* Starts the ranges again with the next hints, if there are any. Once `seen` is
+ * full, one pass without hints finds all remaining rows. */
+static bool
+next_pass(struct scan *s)
+{
+	static const struct sql_pass everything;
+	const struct sql_pass *p = &everything;
+
+	if (s->passes == s->access.n_passes)
+		return false;
+	if (map_count(s->seen) < CL_LISTED_MAX)
+		p = &s->access.passes[s->passes++];
+	else
+		s->passes = s->access.n_passes;
+	s->req.candidates = p->candidates;
+	s->req.n_candidates = p->n_candidates;
+	s->req.terms = p->terms;
+	s->req.inverted = p->terms ? s->access.inverted : NULL;
+	s->next = 0;
+	return s->access.n_ranges > 0;
+}
+
+/* Whether the current row is new. No later scan can repeat a row of the last
+ * pass. An earlier pass ends when `seen` is full. */
+static bool
+is_unseen(struct scan *s)
+{
+	if (map_get(s->seen, s->cur.key))
+		return false;
+	if (s->access.n_passes && s->passes == s->access.n_passes)
+		return true;
+	if (s->access.n_passes && map_count(s->seen) == CL_LISTED_MAX) {
+		range_close(s);
+		s->next = s->access.n_ranges;
+		return false;
+	}
+	map_put(s->seen, s->cur.key, s);
+	return true;
+}
+
 static struct err *
 ranges_next(struct scan *s, bool *more)
 {
@@ -341,7 +383,7 @@ ranges_next(struct scan *s, bool *more)
 
 	for (;;) {
 		while (!s->open) {
-			*more = s->next < s->access.n_ranges;
+			*more = s->next < s->access.n_ranges || next_pass(s);
 			if (!*more)
 				return NULL;
 			TRY(range_open(s));
@@ -349,10 +391,8 @@ ranges_next(struct scan *s, bool *more)
 		arena_reset(s->node.scratch);
 		TRY(ops->scan_next(s->open, s->node.scratch, &s->cur, more));
 		s->uncounted += *more && !s->req.program;
-		if (*more && s->seen && map_get(s->seen, s->cur.key))
+		if (*more && s->seen && !is_unseen(s))
 			continue;
-		if (*more && s->seen)
-			map_put(s->seen, s->cur.key, s);
 		if (*more)
 			return NULL;
 		range_close(s);
@@ -645,7 +685,7 @@ sql_build_scan(
 	s->residual = spec->residual;
 	s->flat = plan->flat;
 	s->offset = spec->offset;
-	if (spec->may_repeat)
+	if (spec->may_repeat || spec->access.n_passes)
 		s->seen = map_new(x->arena);
 	if (s->residual)
 		s->ahead = sql_scan_ahead_new(

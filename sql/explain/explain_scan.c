@@ -181,6 +181,9 @@ sql_explain_scan(struct sql_node *n, const struct sql_scan_spec *s)
 	if (s->access.n_candidates)
 		sql_node_prop(
 		    n, "Candidates From", candidate_keys(x->arena, s));
+	if (s->access.n_passes)
+		sql_node_prop(n, "Passes",
+		    arena_printf(x->arena, "%u", s->access.n_passes + 1));
 	if (sql_has_search(s->filter))
 		sql_node_prop(n, "Search Path", search_path(s));
 	if (s->req.program)

@@ -497,7 +497,12 @@ price_candidates(struct sql_choice *c, struct sql_access_path *a, double share)
 	double postings = a->inverted ? a->inverted->size.postings *
 					    a->key->size.rows / c->profile.rows
 				      : 0;
+	double ranges = 0;
 
+	for (uint32_t i = 0; !a->hints && i < a->n_parts; i++)
+		ranges += a->parts[i]->size.ranges;
+	a->startup *= a->inverted ? a->inverted->size.ranges
+				  : fmax(1, ceil(ranges / SQL_RANGES_MAX));
 	for (uint32_t i = 0; i < a->n_parts; i++)
 		a->startup +=
 		    seek_cost(c, a->parts[i]) +

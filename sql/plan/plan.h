@@ -7,7 +7,8 @@
 
 #include "sql/plan/run.h"
 
-#define SQL_POINTS_MAX  65536u        /* keys of one statement */
+#define SQL_POINTS_MAX  65536u        /* keys that several lists make */
+#define SQL_LIST_MAX    (1u << 20)    /* keys that one list makes */
 #define SQL_RANGES_MAX  CL_RANGES_MAX /* ranges of one scan */
 #define SQL_AMONG_BYTES (1u << 20)    /* of the ranges of one call */
 #define SQL_GET_BATCH   256u          /* keys per call of the source */
@@ -69,6 +70,13 @@ struct sql_probe {
 	uint32_t n_values;
 	struct expr *where; /* what else rows with an entry have, or NULL */
 };
+/* The hints of one of several scans that find the rows together. The fields are
+ * those of sql_scan_req. */
+struct sql_pass {
+	const struct cl_index_range *candidates;
+	uint32_t n_candidates;
+	const struct ex_term_query *terms;
+};
 /* How to reach the rows of a table. */
 struct sql_key; /* plan_int.h */
 struct sql_reach {
@@ -89,6 +97,11 @@ struct sql_reach {
 	uint32_t n_candidates;
 	const struct cl_index *inverted; /* this and the next: likewise */
 	const struct ex_term_query *terms;
+	/* If the candidates or terms are too many for one request, the fields
+	 * above have those of the first pass, and these are the others. */
+	const struct sql_pass *passes;
+	uint32_t n_passes;
+	double rows; /* that the scan is expected to read; 0: unknown */
 	const struct sql_probe *probe; /* tried before the ranges; or NULL */
 	uint32_t hints;                /* as in sql_scan_req */
 	struct sql_node_estimate estimate; /* only for EXPLAIN */

@@ -48,7 +48,7 @@ list_union(struct sql_choice *c, const struct sql_conj *conj)
 	parts = sql_keys_of_arms(c, conj, &n);
 	for (uint32_t i = 0; parts && i < n; i++)
 		ranges += parts[i]->size.ranges;
-	if (parts && ranges <= SQL_RANGES_MAX)
+	if (parts && (ranges <= SQL_RANGES_MAX || c->net.one_snapshot))
 		add_parts(c, parts, n, 0);
 }
 
@@ -183,18 +183,22 @@ sql_list_candidates(struct sql_choice *c)
 static void
 add_ranges(struct sql_key *k, struct sql_ranges *to)
 {
-	struct buf b;
-
 	if (!k->terms) {
 		sql_key_ranges(k, to);
 		return;
 	}
-	buf_init(&b, k->x->arena);
-	ex_term_request_encode(&b,
-	    &(struct ex_term_request){EX_TERM_CANDIDATES, .query = *k->terms});
-	to->items = arena_more(
-	    k->x->arena, to->items, to->n, &to->cap, sizeof *to->items);
-	to->items[to->n++] = (struct cl_key_range){buf_view(&b), STR_NONE};
+	for (uint32_t i = 0; i < (k->divided ? k->terms->n_args : 1); i++) {
+		struct buf b;
+
+		buf_init(&b, k->x->arena);
+		ex_term_request_encode(&b,
+		    &(struct ex_term_request){EX_TERM_CANDIDATES,
+			.query = k->divided ? k->terms->args[i] : *k->terms});
+		to->items = arena_more(
+		    k->x->arena, to->items, to->n, &to->cap, sizeof *to->items);
+		to->items[to->n++] =
+		    (struct cl_key_range){buf_view(&b), STR_NONE};
+	}
 }
 
 /* Numbers the keys, the inverted indexes, and then the chosen parts, which may
@@ -210,13 +214,50 @@ index_at(const struct sql_choice *c, uint32_t i)
 	    ->index;
 }
 
+/* Returns how many of the n ranges one request can carry. */
+static uint32_t
+count_fitting(const struct cl_index_range *r, uint32_t n)
+{
+	size_t bytes = 0;
+	uint32_t i = 0;
+
+	while (i < n && i < SQL_RANGES_MAX &&
+	       (bytes += r[i].start.len + r[i].end.len) < SQL_AMONG_BYTES)
+		i++;
+	return i;
+}
+
+/* Only a union can be read in passes, and only within a snapshot. */
+static void
+set_candidates(const struct sql_choice *c, const struct cl_index_range *list,
+    uint32_t n, struct sql_reach *out)
+{
+	const struct sql_access_path *a = c->chosen;
+	uint32_t at = count_fitting(list, n), cap = 0;
+	struct sql_pass *passes = NULL;
+
+	if (at < n &&
+	    (a->hints || a->parts[0] == c->outdated || !c->net.one_snapshot))
+		return;
+	out->candidates = list;
+	out->n_candidates = at;
+	while (at < n) {
+		struct sql_pass next = {
+		    list + at, count_fitting(list + at, n - at), NULL};
+
+		out->passes = passes = arena_more(
+		    a->key->x->arena, passes, out->n_passes, &cap, sizeof next);
+		passes[out->n_passes++] = next;
+		at += next.n_candidates;
+	}
+}
+
 void
 sql_plan_candidates(const struct sql_choice *c, struct sql_reach *out)
 {
 	const struct sql_access_path *a = c->chosen;
 	struct cl_index_range *list = NULL;
 	uint32_t n = 0, cap = 0;
-	size_t bytes = 0;
 
 	for (uint32_t i = 0; i < c->n_keys + c->n_inverted + a->n_parts; i++) {
 		const struct cl_index *index = index_at(c, i);
@@ -232,19 +273,15 @@ sql_plan_candidates(const struct sql_choice *c, struct sql_reach *out)
 				add_ranges(a->parts[k], &r);
 		if (!index || !index->inverted)
 			sql_ranges_merge(&r);
-		if (!sql_ranges_fit(r.items, r.n))
-			return;
 		for (uint32_t k = 0; k < r.n; k++) {
+			if (!sql_ranges_fit(&r.items[k], 1))
+				return;
 			list = arena_more(
 			    a->key->x->arena, list, n, &cap, sizeof *list);
 			list[n++] =
 			    (struct cl_index_range){index ? index->id : 0,
 				r.items[k].start, r.items[k].end};
-			bytes += r.items[k].start.len + r.items[k].end.len;
 		}
 	}
-	if (n > SQL_RANGES_MAX || bytes >= SQL_AMONG_BYTES)
-		return;
-	out->candidates = list;
-	out->n_candidates = n;
+	set_candidates(c, list, n, out);
 }

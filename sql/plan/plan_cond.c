@@ -1,4 +1,5 @@
 /* What conditions say of the columns of a key: values, bounds, NULL. */
+#include "expr/array/array.h"
 #include "expr/geometry/shape.h"
 #include "expr/op.h"
 #include "expr/scalar/oid.h"
@@ -147,6 +148,7 @@ eq_values(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
 {
 	*n_eq = 0;
 	for (uint32_t i = 0; i < n; i++) {
+		struct sql_local_times local;
 		enum sql_fit f;
 
 		if (vs[i].null)
@@ -157,11 +159,33 @@ eq_values(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
 			continue;
 		}
 		f = sql_fit(k->x, vs[i], c->type, &eq[*n_eq]);
-		if (f == SQL_FIT_UNKNOWN)
+		if (f != SQL_FIT_UNKNOWN) {
+			*n_eq += f == SQL_FIT_EXACT;
+			continue;
+		}
+		if (!sql_local_times(k->x, vs[i], c->type, &local))
 			return false;
-		*n_eq += f == SQL_FIT_EXACT;
+		for (uint32_t at = 0; at < local.n_equal; at++)
+			eq[(*n_eq)++] = local.equal[at];
 	}
 	return true;
+}
+
+static bool
+is_too_long(const struct sql_key *k, uint32_t values)
+{
+	return values > (k->t->open ? SQL_POINTS_MAX : SQL_LIST_MAX);
+}
+
+/* Returns the most values of the column that equal one constant. */
+static uint32_t
+equals_max(const struct sql_key *k, const struct sql_key_col *c)
+{
+	if (is_open(k, c))
+		return SQL_PROBES_MAX;
+	return c->type == EX_TIMESTAMP || c->type == EX_DATE
+		   ? SQL_LOCAL_TIMES_MAX
+		   : 1;
 }
 
 static void
@@ -172,10 +196,10 @@ note_eq(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
 	 */
 	bool as_text = is_open(k, c) && c->col->flags & CL_COL_MIXED &&
 		       !finds_equal_numbers(k->x, k->t, c->col->id);
-	uint32_t per = is_open(k, c) ? SQL_PROBES_MAX : 1, n_eq;
+	uint32_t per = equals_max(k, c), n_eq;
 	struct val *eq;
 
-	if (n > SQL_POINTS_MAX)
+	if (is_too_long(k, n))
 		return;
 	eq = NEW_N(k->x->arena, struct val, n * per + 1);
 	if (!eq_values(k, c, vs, n, as_text, eq, &n_eq))
@@ -202,7 +226,7 @@ note_in(struct sql_key *k, struct sql_conj *conj)
 
 	if (e->node != EX_IN || !(c = key_col(k, e->args[0])))
 		return false;
-	if (e->n_args - 1 > SQL_POINTS_MAX)
+	if (is_too_long(k, e->n_args - 1))
 		return false;
 	vs = NEW_N(k->x->arena, struct val, e->n_args);
 	for (uint32_t i = 1; i < e->n_args; i++) {
@@ -211,6 +235,39 @@ note_in(struct sql_key *k, struct sql_conj *conj)
 		vs[i - 1] = e->args[i]->u.con;
 	}
 	note_eq(k, c, vs, e->n_args - 1, conj);
+	return true;
+}
+
+/* Folding turns `column = ANY (constants)` into IN, unless the types differ or
+ * the array is huge. EXPLAIN's stand-ins have a negative position. */
+static bool
+note_any(struct sql_key *k, struct sql_conj *conj)
+{
+	const struct expr *e = conj->e, *array, *test;
+	struct sql_key_col *c;
+	const struct val *vs;
+	const char *op;
+	uint32_t n;
+
+	if (e->node != EX_ANY_OF || k->t->open)
+		return false;
+	array = e->args[1];
+	test = e->args[2];
+	op = test->node == EX_CALL ? sql_op_name(test->u.func) : NULL;
+	if (!op || strcmp(op, "=") != 0 || array->node != EX_CONST ||
+	    array->position < 0 || array->u.con.null ||
+	    ex_type(array->type)->tag != CL_TAG_ARRAY ||
+	    is_too_long(k, ex_array_open(array->u.con).n))
+		return false;
+	for (uint32_t i = 0; i < 2; i++)
+		if (test->args[i]->node != EX_BOUND ||
+		    test->args[i]->u.col != i)
+			return false;
+	c = key_col(k, e->args[0]);
+	if (!c || ex_type_is_record(c->type))
+		return false;
+	vs = ex_array_values(k->x->arena, array->u.con, &n);
+	note_eq(k, c, vs, n, conj);
 	return true;
 }
 
@@ -362,7 +419,8 @@ static void
 note_bound(struct sql_key *k, struct sql_key_col *c, const char *op,
     struct val v, struct sql_conj *conj)
 {
-	bool lower = op[0] == '>', incl = op[1] == '=';
+	bool lower = op[0] == '>', incl = op[1] == '=', loose = false;
+	struct sql_local_times local;
 	struct val out;
 
 	if (k->t->open)
@@ -376,11 +434,17 @@ note_bound(struct sql_key *k, struct sql_key_col *c, const char *op,
 	case SQL_FIT_ABOVE: /* c > v is c >= out; c < v is c < out */
 		incl = lower;
 		break;
+	case SQL_FIT_UNKNOWN:
+		if (!sql_local_times(k->x, v, c->type, &local))
+			return;
+		out = lower ? local.first : local.last;
+		incl = loose = true;
+		break;
 	default:
 		return;
 	}
 	if (!c->order_locale.len || from_order_key(k, c, &out))
-		(lower ? set_lower : set_upper)(k, c, out, incl, false, conj);
+		(lower ? set_lower : set_upper)(k, c, out, incl, loose, conj);
 }
 
 /* ---- patterns ---- */
@@ -523,7 +587,7 @@ sql_key_note(struct sql_key *k, struct sql_conj *conj)
 		return;
 	}
 	if (!note_in(k, conj) && !note_null(k, conj) && !note_bool(k, conj) &&
-	    !note_equalities(k, conj))
+	    !note_equalities(k, conj) && !note_any(k, conj))
 		note_call(k, conj);
 }
 

@@ -53,12 +53,14 @@ convert(struct sql_exec *x, struct val v, uint32_t to, struct val *out)
 	return sql_cast(x->arena, x->env->ex, v, to, out);
 }
 
+/* No clock skips or repeats more. */
+static const int64_t longest_gap_us = INT64_C(25) * 3600 * 1000000;
+
 /* Whether a local time that the clock has just skipped means this instant too.
  * Such a time is read with the offset from before the change. */
 static bool
 has_skipped_alias(struct sql_exec *x, struct val instant)
 {
-	const int64_t longest_gap_us = INT64_C(25) * 3600 * 1000000;
 	struct val earlier = instant, local, alias, back;
 
 	if (instant.u.i == INT64_MIN || instant.u.i == INT64_MAX)
@@ -92,6 +94,9 @@ sql_fit(struct sql_exec *x, struct val v, uint32_t type, struct val *out)
 		return SQL_FIT_UNKNOWN;
 	if (!convert(x, v, type, out))
 		return SQL_FIT_NONE;
+	/* The comparison makes the same conversion. */
+	if (type == EX_TIMESTAMPTZ)
+		return SQL_FIT_EXACT;
 	if (!convert(x, *out, v.type, &back))
 		return SQL_FIT_UNKNOWN;
 	c = t->cmp(back, v);
@@ -100,6 +105,41 @@ sql_fit(struct sql_exec *x, struct val v, uint32_t type, struct val *out)
 	if (c && is_moment(type) && type != EX_DATE)
 		return SQL_FIT_UNKNOWN;
 	return c == 0 ? SQL_FIT_EXACT : c < 0 ? SQL_FIT_BELOW : SQL_FIT_ABOVE;
+}
+
+/* Reads the instant with the zone's offsets before, at and after it. */
+bool
+sql_local_times(struct sql_exec *x, struct val v, uint32_t type,
+    struct sql_local_times *out)
+{
+	if (v.type != EX_TIMESTAMPTZ ||
+	    (type != EX_TIMESTAMP && type != EX_DATE) ||
+	    v.u.i < INT64_MIN + 2 * longest_gap_us ||
+	    v.u.i > INT64_MAX - 2 * longest_gap_us)
+		return false;
+	out->n_equal = 0;
+	for (int i = 0; i < SQL_LOCAL_TIMES_MAX; i++) {
+		int64_t shift = (i - 1) * longest_gap_us;
+		struct val local, back;
+		bool is_new = true;
+
+		if (!convert(x, val_int(v.type, v.u.i + shift), EX_TIMESTAMP,
+			&local))
+			return false;
+		local.u.i -= shift;
+		if ((type == EX_DATE && !convert(x, local, type, &local)) ||
+		    !convert(x, local, v.type, &back))
+			return false;
+		if (!i || local.u.i < out->first.u.i)
+			out->first = local;
+		if (!i || local.u.i > out->last.u.i)
+			out->last = local;
+		for (uint32_t k = 0; k < out->n_equal; k++)
+			is_new &= out->equal[k].u.i != local.u.i;
+		if (is_new && back.u.i == v.u.i)
+			out->equal[out->n_equal++] = local;
+	}
+	return true;
 }
 
 /* ---- open tables ---- */

@@ -565,8 +565,9 @@ choose_by_cost(struct sql_exec *x, struct sql_choice *c, struct sql_reach *out)
 	TRY(sql_verify_path(c));
 	a = c->chosen;
 	out->hints = a->hints;
-	out->inverted = a->inverted ? a->inverted->index : NULL;
-	out->terms = a->inverted ? a->inverted->terms : NULL;
+	out->rows = fmax(1, a->rows);
+	if (a->inverted)
+		sql_plan_terms(a->inverted, out);
 	for (uint32_t i = 0; i < a->n_parts; i++)
 		entries += a->parts[i]->size.rows;
 	if (a->key->index && !a->sorted && !a->key->size.guessed)
@@ -642,6 +643,8 @@ sql_plan_access(struct sql_exec *x, const struct sql_query *q,
 	sql_choose_key(x, &c);
 	if (sql_choice_is_open(&c))
 		TRY(choose_by_cost(x, &c, out));
+	else if (sql_key_is_exact(c.best))
+		out->rows = 1;
 	if (x->plan->explain && x->plan->costs)
 		describe(x, &c, &out->estimate);
 	key = c.chosen ? c.chosen->key : c.best;

@@ -72,6 +72,7 @@ struct sql_key {
 	bool by_ranges;   /* also where points would do */
 	bool skips_first; /* the ranges omit the first column */
 	const struct ex_term_query *terms; /* that bound an inverted index */
+	bool divided; /* they are an OR, of which a request takes one part */
 	struct sql_key_size size;
 };
 
@@ -176,7 +177,7 @@ bool sql_key_may_skip(const struct sql_key *k);
 /* Updates a->rows from its parts, if it is an intersection. */
 void sql_size_intersection(
     const struct sql_choice *c, struct sql_access_path *a);
-/* Sets out->candidates from c->chosen, if a request can carry them. */
+/* Sets the candidates of `out` from c->chosen, if requests can carry them. */
 void sql_plan_candidates(const struct sql_choice *c, struct sql_reach *out);
 
 /* ---- plan_inverted.c ---- */
@@ -185,6 +186,8 @@ void sql_list_inverted(struct sql_choice *c);
  * ask for, or NULL if there are none. */
 struct sql_key *sql_key_with_terms(struct sql_choice *c,
     const struct sql_key *k, const struct sql_conj *conjs, uint32_t n);
+/* Sets the terms of `out` from the key of an inverted index. */
+void sql_plan_terms(const struct sql_key *k, struct sql_reach *out);
 /* As sql_key_passing, for the rows that a path's terms find. */
 double sql_inverted_passing(
     struct sql_choice *c, const struct sql_access_path *a);
@@ -213,6 +216,18 @@ enum sql_fit {
 /* v as a value of that type. */
 enum sql_fit sql_fit(
     struct sql_exec *x, struct val v, uint32_t type, struct val *out);
+/* Where the clock changes, local times are not in the order of their instants.
+ * Those before `first` are still below a given instant, and those after `last`
+ * above it. */
+#define SQL_LOCAL_TIMES_MAX 3
+struct sql_local_times {
+	struct val first, last;
+	struct val equal[SQL_LOCAL_TIMES_MAX];
+	uint32_t n_equal;
+};
+/* Returns false unless v is a timestamptz, and the type a date or timestamp. */
+bool sql_local_times(struct sql_exec *x, struct val v, uint32_t type,
+    struct sql_local_times *out);
 /* Every encoding under which a value equal to v may have been stored in a
  * column of an open table; at most SQL_PROBES_MAX. A mixed column is compared
  * with a text, and unless `as_text` also finds the numbers that equal it. */

@@ -236,16 +236,27 @@ key_by_operators(struct sql_choice *c, const struct sql_key *index,
 	struct sql_profile *p = &c->profile;
 	struct arena *a = index->x->arena;
 	struct expr **conds = NEW_N(a, struct expr *, n);
-	struct ex_term_query q;
+	struct ex_term_query q, *parts = &q;
+	uint32_t n_parts = 1;
 	struct term_size size;
 	struct sql_key *k;
 
 	for (uint32_t i = 0; i < n; i++)
 		conds[i] = conjs[i].e;
 	q = query_of(index, ex_op(a, EX_AND, EX_BOOL, conds, n));
+	if (c->net.one_snapshot && !ex_index_is_search(index->index))
+		parts = ex_term_divide(a, &q, &n_parts);
+	else
+		q = ex_term_limit(a, &q);
+	if (n_parts > 1)
+		q = (struct ex_term_query){
+		    EX_TERM_OR, .args = parts, .n_args = n_parts};
+	else
+		q = *parts;
 	if (q.op == EX_TERM_ANY)
 		return NULL;
 	k = arena_dup(a, index, sizeof *k);
+	k->divided = n_parts > 1;
 	k->terms = arena_dup(a, &q, sizeof q);
 	if (ex_index_is_gist(k->index) && !ex_index_has_opclass(k->index)) {
 		size.rows = size.postings = gist_fraction(p, k, conjs, n);
@@ -261,7 +272,7 @@ key_by_operators(struct sql_choice *c, const struct sql_key *index,
 			size.postings = fmax(size.postings, size.rows);
 	}
 	k->size = (struct sql_key_size){.rows = size.rows * p->rows,
-	    .ranges = 1,
+	    .ranges = n_parts,
 	    .postings = size.postings * p->rows};
 	return k;
 }
@@ -330,7 +341,7 @@ add_path(struct sql_choice *c, const struct sql_key *k)
 
 	a->inverted = k;
 	a->sorted =
-	    c->wants_order && p && p->ranged &&
+	    c->wants_order && p && p->ranged && !k->divided &&
 	    sql_key_order(a->key, sql_key_pinned(a->key), c->query, &reverse) &&
 	    !reverse;
 	a->rows = k->size.rows * a->key->size.rows / c->profile.rows;
@@ -346,4 +357,20 @@ sql_list_inverted(struct sql_choice *c)
 	for (uint32_t i = 0; i < c->n_inverted; i++)
 		if ((k = sql_key_with_terms(c, c->inverted[i], c->conjs, c->n)))
 			add_path(c, k);
+}
+
+void
+sql_plan_terms(const struct sql_key *k, struct sql_reach *out)
+{
+	struct sql_pass *passes;
+
+	out->inverted = k->index;
+	out->terms = k->divided ? k->terms->args : k->terms;
+	if (!k->divided)
+		return;
+	out->n_passes = k->terms->n_args - 1;
+	out->passes = passes =
+	    NEW_N(k->x->arena, struct sql_pass, out->n_passes);
+	for (uint32_t i = 0; i < out->n_passes; i++)
+		passes[i].terms = &k->terms->args[i + 1];
 }

@@ -8,17 +8,19 @@
 #include "expr/table.h"
 #include "sql/plan/plan_int.h"
 
-/* How many leading columns are pinned, and in how many combinations. */
+/* How many leading columns are pinned, and in how many combinations. A single
+ * list may exceed `max` where its keys are read in batches. */
 static uint32_t
 pinned(const struct sql_key *k, uint64_t max, uint64_t *count)
 {
 	uint32_t n = k->skips_first;
+	bool long_list = k->long_list || (max == SQL_POINTS_MAX && !k->t->open);
 
 	for (*count = 1; n < k->n && k->cols[n].has_eq; n++) {
 		uint32_t values = k->cols[n].n_eq;
 
 		if (*count * values > max &&
-		    !(k->long_list && (*count == 1 || values == 1)))
+		    !(long_list && (*count == 1 || values == 1)))
 			break;
 		*count *= values;
 	}
@@ -325,7 +327,7 @@ shorten(struct arena *a, struct cl_key_range *r)
 
 /* Returns false if the ranges are wider than the conditions. Those of an index
  * are read by one scan, since a row may move from one of them to another.
- * A long list is read within a snapshot, where none does. */
+ * Within a snapshot none does, so the scans may be several. */
 static bool
 set_ranges(struct sql_key *k, struct sql_reach *out)
 {
@@ -337,7 +339,8 @@ set_ranges(struct sql_key *k, struct sql_reach *out)
 		loose |= shorten(k->x->arena, &r.items[i]);
 	if (k->n_arms || loose)
 		sql_ranges_merge(&r);
-	if (k->index && !k->long_list && !sql_ranges_fit(r.items, r.n)) {
+	if (k->index && !sql_ranges_fit(r.items, r.n) &&
+	    !sql_network_of(k->x, k->t).one_snapshot) {
 		r.items[0].end = r.items[r.n - 1].end;
 		r.n = 1;
 		loose = true;

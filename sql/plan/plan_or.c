@@ -7,7 +7,7 @@
 
 #include "sql/plan/plan_int.h"
 
-#define ARMS_MAX    SQL_RANGES_MAX
+#define ARMS_MAX    SQL_POINTS_MAX
 #define NESTING_MAX 8
 
 struct arms {
@@ -90,8 +90,9 @@ note_row_comparison(struct sql_key *k, struct sql_conj *conj)
 
 	while (at < k->n && k->cols[at].has_eq)
 		at++;
-	if (at + 1 >= k->n || k->n_arms || !split_or(k, conj->e, &arms) ||
-	    arms.n != 2 || !excludes_bound(k, &arms.items[0], at, &lower))
+	if (at + 1 >= k->n || k->n_arms || conj->e->n_args != 2 ||
+	    !split_or(k, conj->e, &arms) || arms.n != 2 ||
+	    !excludes_bound(k, &arms.items[0], at, &lower))
 		return false;
 	rest = arms.items[1];
 	keys = NEW_N(k->x->arena, struct sql_key, 2);
@@ -116,15 +117,16 @@ void
 sql_key_note_or(struct sql_key *k, struct sql_conj *conj)
 {
 	uint32_t rank = sql_key_rank(k);
-	struct sql_key *keys;
+	struct sql_key *keys = NULL;
 	struct arms arms;
+	uint32_t cap = 0;
 	bool exact = true;
 
 	if (rank == UINT32_MAX || note_row_comparison(k, conj) ||
 	    !split_or(k, conj->e, &arms))
 		return;
-	keys = NEW_N(k->x->arena, struct sql_key, arms.n);
 	for (uint32_t i = 0; i < arms.n; i++) {
+		keys = arena_more(k->x->arena, keys, i, &cap, sizeof *keys);
 		keys[i] = narrowed(k, &arms.items[i]);
 		if (sql_key_rank(&keys[i]) <= rank)
 			return;

@@ -9,6 +9,7 @@
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/gist_failure.h"
+#include "sql/plan/long_overlap.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/plan_tid.h"
 #include "sql/plan/plan_vector.h"
@@ -192,7 +193,7 @@ set_filters(struct sql_scan_spec *s, struct sql_conj *mine, uint32_t n)
 		memcpy(keep, all, n_all * sizeof *all);
 		n_keep = n_all;
 	}
-	s->req.filter = filter;
+	s->req.filter = sql_with_overlap_lists(x, filter);
 	s->residual = sql_join_and(x, keep, n_keep);
 	if (s->access.points && s->access.key && sql_key_is_tid(s->access.key))
 		set_tid_shortcut(s, keep, n_keep);
@@ -249,6 +250,7 @@ plan_scan(struct sql_scan_spec *s, const struct sql_query *q,
 	s->req.candidates = s->access.candidates;
 	s->req.n_candidates = s->access.n_candidates;
 	s->req.hints = s->access.hints;
+	s->req.rows = s->access.rows;
 	s->node.estimate = s->access.estimate;
 	s->req.inverted = s->access.inverted;
 	s->req.terms = s->access.terms;
@@ -349,7 +351,7 @@ sql_scan_order(struct sql_plan_node *n, const struct sql_query *q)
 
 	if (s->access.empty || (s->access.points && s->access.n_keys <= 1))
 		return true;
-	if (s->access.n_candidates ||
+	if (s->access.n_candidates || s->access.n_passes ||
 	    !sql_key_order(s->access.key, s->access.n_pinned, q, &reverse) ||
 	    ((s->access.points || s->access.inverted) && reverse) ||
 	    (s->access.inverted && !is_ranged(s)))
@@ -519,8 +521,8 @@ sql_scan_run(struct sql_plan_node *scan, const struct ex_program *base,
 	const struct ex_program *p;
 
 	if (s->access.empty || s->access.points || s->access.probe ||
-	    s->residual || s->req.ordered || s->req.limit ||
-	    !sql_can_run(scan->x, s->rel, base->kind) ||
+	    s->access.n_passes || s->residual || s->req.ordered ||
+	    s->req.limit || !sql_can_run(scan->x, s->rel, base->kind) ||
 	    sql_scan_gathers_search(s))
 		return false;
 	p = ex_program_rewrite(scan->x->arena, base, localise_in_program, &l);
@@ -539,8 +541,9 @@ sql_scan_may_omit(const struct sql_plan_node *n)
 	const struct sql_scan_spec *s = sql_is_scan_plan(n) ? scan_of(n) : NULL;
 
 	return s && !s->access.empty && !s->access.points && !s->access.probe &&
-	       !s->residual && !s->req.table->series.window_us &&
-	       sql_can_push(n->x, s->rel) && sql_has_extended_programs(n->x);
+	       !s->access.n_passes && !s->residual &&
+	       !s->req.table->series.window_us && sql_can_push(n->x, s->rel) &&
+	       sql_has_extended_programs(n->x);
 }
 
 void
@@ -557,8 +560,8 @@ sql_count_plan(struct sql_plan_node *scan)
 {
 	struct sql_scan_spec *s = scan_of(scan);
 
-	if (s->residual || s->access.points || scan->x->env->no_pushdown ||
-	    sql_scan_gathers_search(s))
+	if (s->residual || s->access.points || s->access.n_passes ||
+	    scan->x->env->no_pushdown || sql_scan_gathers_search(s))
 		return NULL;
 	if (s->access.probe && s->req.filter) {
 		if (s->access.index->unique)

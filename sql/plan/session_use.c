@@ -7,7 +7,7 @@
 #include "sql/bind/change.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/traits.h"
-#include "sql/plan/walk.h"
+#include "sql/rewrite/walk.h"
 #include "sql/routine/effects.h"
 
 struct use {
@@ -198,8 +198,8 @@ sql_parts_share_sequence(struct arena *a, const struct sql_plan *p)
 }
 
 const struct sql_prepared *
-sql_with_pauses(struct arena *a, const struct sql_prepared *pr, bool is_cursor,
-    bool for_loop, double fraction)
+sql_for_reader(
+    struct arena *a, const struct sql_prepared *pr, struct sql_reading how)
 {
 	struct sql_prepared *copy;
 
@@ -207,12 +207,12 @@ sql_with_pauses(struct arena *a, const struct sql_prepared *pr, bool is_cursor,
 		return pr;
 	copy = arena_dup(a, pr, sizeof *pr);
 	copy->plan = arena_dup(a, pr->plan, sizeof *pr->plan);
-	copy->plan->effects |=
-	    SQL_READER_PAUSES | (is_cursor ? SQL_STARTS_LATER : 0);
-	copy->plan->unfetched = (float)(1 - fraction);
-	if (for_loop && !pr->calls_volatile)
+	copy->plan->effects |= (how.pauses ? SQL_READER_PAUSES : 0) |
+			       (how.is_cursor ? SQL_STARTS_LATER : 0);
+	copy->plan->unfetched = (float)(1 - how.fraction);
+	if (how.reads_ahead && !pr->calls_volatile)
 		copy->plan->effects |= SQL_READS_AHEAD;
-	if (sql_reads_settings(pr->plan)) {
+	if (how.sets_config && sql_reads_settings(pr->plan)) {
 		copy->plan->effects |= SQL_OTHERS_SET_CONFIG;
 		copy->plan->settings_vary = true;
 	}

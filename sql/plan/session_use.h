@@ -20,12 +20,17 @@ bool sql_observes_own_effects(const struct sql_plan *p);
 bool sql_returning_may_draw(const struct sql_plan *p);
 /* Whether a change and a reader of its RETURNING rows may use one sequence. */
 bool sql_parts_share_sequence(struct arena *a, const struct sql_plan *p);
-/* Returns the form of a query whose reader runs other statements between its
- * rows. It refers to pr. The reader is expected to fetch this fraction of them.
- */
-const struct sql_prepared *sql_with_pauses(struct arena *a,
-    const struct sql_prepared *pr, bool is_cursor, bool for_loop,
-    double fraction);
+struct sql_reading {
+	double fraction; /* of the rows, that the reader is expected to fetch */
+	bool pauses;     /* it runs other statements between them */
+	bool sets_config; /* those may set parameters */
+	bool is_cursor;
+	bool reads_ahead; /* the input is stored at the first fetch, if it may
+			     be */
+};
+/* Returns the form of a query that suits such a reader. It refers to pr. */
+const struct sql_prepared *sql_for_reader(
+    struct arena *a, const struct sql_prepared *pr, struct sql_reading how);
 /* Whether it matters when the FROM and WHERE clauses of q are computed. */
 bool sql_input_varies(const struct sql_plan *p, const struct sql_query *q);
 /* Whether q waits for row locks while it holds those of earlier fetches. */

@@ -2,8 +2,10 @@
 #include "sql/plan/traits.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/methods.h"
-#include "sql/plan/walk.h"
+#include "sql/rewrite/walk.h"
 #include "sql/routine/effects.h"
+
+_Static_assert(SQL_WALK_EFFECTS == SQL_HAS_EFFECTS, "a walk finds traits");
 
 #define KNOWN 0x80u /* in sql_exec.traits */
 

@@ -2,8 +2,10 @@
  * so that the planner can batch their lookups or hash their rows instead of
  * running a subquery for each row. */
 #include "sql/bind/bind_int.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/rewrite/operands.h"
 #include "sql/rewrite/truth_test.h"
+#include "sql/rewrite/walk.h"
 
 static bool
 reads_table(const struct sql_query *q)
@@ -18,32 +20,46 @@ reads_table(const struct sql_query *q)
 	return false;
 }
 
-/* A subquery of FROM reads the slots without a boundary of its own. */
+struct slot_search {
+	struct sql_walk walk;
+	const struct sql_boundary *boundary;
+};
+
 static bool
-may_read_slots(const struct sql_boundary *x, const struct sql_query *q)
+reads_slot(const struct expr *e, void *arg)
 {
-	if (q->kind != SQL_SELECT_VALUES || q->n_sort || q->limit || q->offset)
-		return true;
-	for (uint32_t i = 0; i < q->n_rows; i++)
-		for (uint32_t k = 0; k < q->width; k++)
-			if (sql_reads_slots(x, q->rows[i][k]))
-				return true;
-	return false;
+	const struct slot_search *s = arg;
+
+	return !e->n_args && sql_reads_slots(s->boundary, e);
 }
 
-/* Whether a join condition or a function below j reads the slots of x. */
+/* A subquery of FROM reads the slots without a boundary of its own. */
 static bool
 from_reads_slots(const struct sql_boundary *x, const struct sql_join_node *j)
 {
-	if (j->kind != SQL_FROM_REL)
-		return (j->on && sql_reads_slots(x, j->on)) ||
-		       from_reads_slots(x, j->left) ||
-		       from_reads_slots(x, j->right);
-	for (uint32_t i = 0; i < j->rel->n_calls; i++)
-		if (sql_reads_slots(x, j->rel->calls[i].call))
+	struct slot_search s = {.walk.expr = reads_slot, .boundary = x};
+
+	if (x->n_captures)
+		sql_walk_tree(&s.walk, j);
+	return s.walk.matched;
+}
+
+/* Whether a join could change which rows are locked. No condition passes a
+ * LIMIT, so a subquery that has one locks the same rows for any partner. It may
+ * do so even if there is none, which programs of 0.5.0 do not expect. */
+static bool
+locks_depend_on_join(const struct sql_bind *b, const struct sql_query *q)
+{
+	for (uint32_t i = 0; i < q->n_rels; i++) {
+		const struct sql_rel *r = q->rels[i];
+
+		if (r->lock ||
+		    (r->query && sql_query_locks(r->query) &&
+			(r->lateral || !r->query->limit ||
+			    sql_session_is_for_11(b->arena, b->env))))
 			return true;
-	return j->rel->query && x->n_captures &&
-	       (j->rel->lateral || may_read_slots(x, j->rel->query));
+	}
+	return false;
 }
 
 static bool
@@ -58,7 +74,8 @@ is_true_limit(const struct expr *e)
 
 /* Whether the relations of a subquery can move into q. */
 static bool
-may_flatten(const struct sql_query *q, const struct sql_sub *sub)
+may_flatten(const struct sql_bind *b, const struct sql_query *q,
+    const struct sql_sub *sub)
 {
 	struct sql_query shape = *sub->query;
 	const struct sql_boundary *x = sub->boundary;
@@ -70,7 +87,7 @@ may_flatten(const struct sql_query *q, const struct sql_sub *sub)
 	    is_true_limit(shape.limit))
 		shape.limit = NULL;
 	return shape.from && sql_query_is_simple(&shape) && !x->needed &&
-	       !shape.absorbed && !sql_query_locks(&shape) &&
+	       !shape.absorbed && !locks_depend_on_join(b, &shape) &&
 	       q->n_rels + shape.n_rels <= SQL_RELS_MAX &&
 	       !from_reads_slots(x, shape.from);
 }
@@ -187,7 +204,7 @@ convert(struct sql_bind *b, struct sql_query *q, struct expr *e, bool *done)
 	if (sub->kind != SQL_SUB_EXISTS &&
 	    (sub->kind != SQL_SUB_ANY || negated || is_list(q, call)))
 		return NULL;
-	if (may_flatten(q, sub))
+	if (may_flatten(b, q, sub))
 		TRY(flatten(b, q, call, &j));
 	else if (sub->n_left && !sub->boundary->n_captures &&
 		 q->n_rels < SQL_RELS_MAX && !sql_query_locks(sub->query))

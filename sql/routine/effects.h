@@ -16,7 +16,7 @@ enum sql_effect {
 	/* A trigger or the reader may set a parameter that the statement reads.
 	 */
 	SQL_OTHERS_SET_CONFIG = 16,
-	SQL_READER_PAUSES = 32, /* see sql_with_pauses */
+	SQL_READER_PAUSES = 32, /* see sql_for_reader */
 	SQL_READS_AHEAD = 64,   /* its reader is expected to take all rows */
 	SQL_STARTS_LATER = 128  /* it pauses even before its first row */
 };

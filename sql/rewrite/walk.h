@@ -1,9 +1,13 @@
 /* Visits the expressions of a bound query, and of the subqueries in its FROM.
  */
-#ifndef SQL_PLAN_WALK_H
-#define SQL_PLAN_WALK_H
+#ifndef SQL_REWRITE_WALK_H
+#define SQL_REWRITE_WALK_H
 
-#include "sql/plan/run.h"
+#include "sql/bind/bind_int.h"
+
+#define SQL_WALK_EFFECTS 1u
+
+struct sql_exec;
 
 struct sql_walk {
 	struct sql_exec *x; /* NULL outside a run */
@@ -11,7 +15,7 @@ struct sql_walk {
 	bool (*expr)(const struct expr *e, void *walk);
 	/* If set, it decides how to descend into each relation. */
 	void (*rel)(struct sql_walk *w, const struct sql_rel *r);
-	/* A set of sql_trait. The walk itself adds SQL_HAS_EFFECTS for a query
+	/* For the visitor. The walk itself adds SQL_WALK_EFFECTS for a query
 	 * that locks rows or is too deep to visit. */
 	unsigned found;
 	bool matched; /* `expr` has returned true, or the query is too deep */

@@ -1,7 +1,6 @@
-#include "sql/plan/walk.h"
+#include "sql/rewrite/walk.h"
 
 #include "base/fiber.h"
-#include "sql/plan/traits.h"
 
 void
 sql_walk_expr(struct sql_walk *w, const struct expr *e)
@@ -57,7 +56,7 @@ sql_walk_input(struct sql_walk *w, const struct sql_query *q)
 	/* WITH queries can refer to each other to any depth. */
 	if (fiber_stack_left() < FIBER_STACK_NODE) {
 		w->matched = true;
-		w->found |= SQL_HAS_EFFECTS;
+		w->found |= SQL_WALK_EFFECTS;
 		return;
 	}
 	if (q->from)
@@ -82,7 +81,7 @@ void
 sql_walk_query(struct sql_walk *w, const struct sql_query *q)
 {
 	if (q->n_locked || q->locking)
-		w->found |= SQL_HAS_EFFECTS;
+		w->found |= SQL_WALK_EFFECTS;
 	sql_walk_input(w, q);
 	for (uint32_t i = 0; q->outs && i < q->n_outs; i++)
 		sql_walk_expr(w, q->outs[i].expr);

@@ -9,6 +9,9 @@
 /* PostgreSQL reads so many rows ahead, except in a routine that may commit. */
 #define FIRST_BATCH 10
 #define LATER_BATCH 50
+/* A query that is read on demand doubles its rows with each batch, up to this.
+ */
+#define DEMANDED_MAX 8192u
 
 struct loop {
 	const struct pl_stmt *stmt;
@@ -81,7 +84,8 @@ gw_pl_loop_observes(
 	return false;
 }
 
-/* The query runs to its end at once, unless the loop could notice that. */
+/* The query runs to its end at once, unless the loop could notice that, or may
+ * end early. */
 static struct err *
 open_query(struct pl_frame *f, struct arena *a, struct loop *l)
 {
@@ -169,6 +173,12 @@ assign_element(struct pl_frame *f, struct arena *a, const struct pl_target *t,
 	return gw_pl_assign_row(f, a, t, &shape, NULL, fields);
 }
 
+static bool
+has_unread_rows(const struct loop *l)
+{
+	return l->walk.portal && !l->walk.portal->done;
+}
+
 /* Sets the loop's variables for the next iteration, if there is one. */
 static struct err *
 advance(struct pl_frame *f, struct arena *a, struct loop *l, bool *more)
@@ -193,7 +203,7 @@ advance(struct pl_frame *f, struct arena *a, struct loop *l, bool *more)
 		return gw_pl_assign_row(
 		    f, a, s->targets, &l->walk.shape, l->walk.domains, vals);
 	case PL_FOR_QUERY:
-		if (!row && l->walk.portal && !l->walk.portal->done) {
+		if (!row && has_unread_rows(l) && !l->rows.on_demand) {
 			TRY(gw_pl_read_on(f, a, &l->rows));
 			row = l->rows.first;
 		}
@@ -313,14 +323,22 @@ iterate(struct pl_frame *f, struct loop *l)
 	struct iteration it = {.frame = f, .loop = l};
 	struct pl_site *site = gw_pl_site(f, s);
 	struct sql_pace pace = {0};
-	const struct sql_steps steps = {step_ev, save_ev, restore_ev, &it,
+	struct sql_steps steps = {step_ev, save_ev, restore_ev, &it,
 	    count_iterations(l), site ? &site->pace : &pace, false};
+	bool in_memory = !l->walk.portal || l->rows.on_demand;
 
-	/* An open query cannot go back. */
-	for (bool more = l->walk.portal != NULL; more;)
+	/* An open query cannot go back, but the rows of one batch can. */
+	for (bool more = !in_memory; more;)
 		TRY(step_ev(&it, &more));
-	if (!l->walk.portal)
+	if (in_memory)
 		TRY(gw_pl_run_steps(f, &steps));
+	while (in_memory && f->flow == PL_FLOW_NEXT && has_unread_rows(l)) {
+		steps.count = l->rows.batch =
+		    l->rows.n < DEMANDED_MAX ? l->rows.n : DEMANDED_MAX;
+		f->at = s;
+		TRY(gw_pl_read_on(f, f->scratch, &l->rows));
+		TRY(gw_pl_run_steps(f, &steps));
+	}
 	if (s->kind != PL_LOOP)
 		gw_pl_set_found(f, it.ran);
 	return NULL;

@@ -2,11 +2,15 @@
 #include "base/arena_room.h"
 #include "gateway/plpgsql/frame.h"
 #include "gateway/session/statement_log.h"
+#include "sql/access/need.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/exec/row_key.h"
 #include "sql/routine/call.h"
 
 #define NO_DATA_FOUND "P0002"
 #define TOO_MANY_ROWS "P0003"
+/* A query with fewer rows never stays open for a loop that may end early. */
+#define TRIED_ROWS 128u
 
 /* ---- results ---- */
 
@@ -143,16 +147,44 @@ gw_pl_check_writes(
 	    "%s is not allowed in a non-volatile function", verb_of(st));
 }
 
+enum reading {
+	READ_ALL,
+	READ_IN_BATCHES,
+	READ_FIRST_ROWS, /* of READ_ON_DEMAND, which follows if there are more
+			  */
+	READ_ON_DEMAND
+};
+
+/* The body of a loop may change what a system table has. A rewrite waits for an
+ * open query, which programs of 0.5.0 do not expect. */
 static bool
-is_read_in_batches(
-    struct pl_frame *f, const struct gw_plan *plan, struct pl_rows *rows)
+may_read_on_demand(struct pl_frame *f, const struct sql_prepared *pr)
+{
+	struct gw_env env;
+
+	for (const struct sql_need *n = pr->needs; n; n = n->next)
+		if (n->system)
+			return false;
+	gw_env_now(f->session, &env);
+	return !pr->calls_routines && !pr->as_of &&
+	       !sql_session_is_for_11(f->scratch, &env.sql);
+}
+
+/* An open query costs a snapshot and ends speculation, which a short one must
+ * not. So the first rows are read twice, if no routine can notice that. */
+static enum reading
+reading_of(struct pl_frame *f, const struct gw_plan *plan, struct pl_rows *rows)
 {
 	const struct sql_prepared *pr = plan->prepared;
 
 	if (!rows->rest || pr->writes || pr->utility ||
 	    pr->stmt->kind != SQL_STMT_SELECT)
-		return false;
-	return gw_pl_loop_observes(f, rows, plan);
+		return READ_ALL;
+	if (gw_pl_loop_observes(f, rows, plan))
+		return READ_IN_BATCHES;
+	return rows->loop->ends_early && may_read_on_demand(f, pr)
+		   ? READ_FIRST_ROWS
+		   : READ_ALL;
 }
 
 struct err *
@@ -190,34 +222,31 @@ take_layout(struct pl_frame *f, struct arena *a, struct pl_rows *rows,
 	return e ? err_copy(a, e) : NULL;
 }
 
-struct err *
-gw_pl_run_statement(struct pl_frame *f, struct arena *a,
-    struct gw_statement *st, struct val *params, struct pl_rows *rows)
+/* Sets rows->on_demand, and returns no rows, if READ_FIRST_ROWS finds too many.
+ */
+static struct err *
+run_portal(struct pl_frame *f, struct arena *a, struct gw_statement *st,
+    struct val *params, enum reading how, struct pl_rows *rows)
 {
 	struct gw_session *s = f->session;
 	struct gw_sink sink = {row_ev, rows, rows->n ? NULL : retract_ev};
-	const struct sql_prepared *pr;
+	const struct sql_prepared *pr = st->plan->prepared;
+	bool pauses = how == READ_IN_BATCHES || how == READ_ON_DEMAND;
 	struct gw_portal *p;
 	struct cl_catalog *layout = NULL;
-	uint64_t limit = rows->limit;
+	uint64_t limit = how == READ_ALL          ? rows->limit
+			 : how == READ_IN_BATCHES ? rows->batch
+						  : TRIED_ROWS;
 	struct err *e;
-	bool pauses;
 
-	TRY(check_kind(a, st->stmt));
-	TRY(gw_pl_enter(f, a));
-	TRY(gw_stmt_breathe(gw_session_stmt(s), a));
-	TRY(gw_statement_plan(s, st, a));
-	TRY(gw_pl_check_writes(f, a, st));
-	pr = st->plan->prepared;
-	pauses = is_read_in_batches(f, st->plan, rows);
 	if (pauses)
 		TRY(arena_room(a, sql_row_bytes(params, st->n_given)));
 	p = gw_portal_new(s, st);
 	p->params = params;
 	p->n_params = st->n_given;
+	p->on_demand = how >= READ_FIRST_ROWS;
 	gw_layout_of_params(p, f->layout, true);
 	if (pauses) {
-		limit = rows->batch;
 		sink.retract = NULL;
 		p->pauses = p->for_loop = true;
 		/* The loop may assign the variables. */
@@ -230,6 +259,12 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	/* A statement that writes runs to its end, however few rows matter. */
 	e = gw_portal_run_nested(
 	    s, p, pr->writes || pr->utility ? 0 : limit, &sink);
+	if (!e && how == READ_FIRST_ROWS && !p->done) {
+		retract_ev(rows);
+		rows->on_demand = true;
+		gw_portal_free(p);
+		return NULL;
+	}
 	if (e)
 		e = err_copy(a, e);
 	else
@@ -241,6 +276,24 @@ gw_pl_run_statement(struct pl_frame *f, struct arena *a,
 	gw_portal_free(p);
 	gw_pl_invalidate(f);
 	return e ? e : take_layout(f, a, rows, layout);
+}
+
+struct err *
+gw_pl_run_statement(struct pl_frame *f, struct arena *a,
+    struct gw_statement *st, struct val *params, struct pl_rows *rows)
+{
+	struct gw_session *s = f->session;
+
+	TRY(check_kind(a, st->stmt));
+	TRY(gw_pl_enter(f, a));
+	TRY(gw_stmt_breathe(gw_session_stmt(s), a));
+	TRY(gw_statement_plan(s, st, a));
+	TRY(gw_pl_check_writes(f, a, st));
+	TRY(run_portal(f, a, st, params, reading_of(f, st->plan, rows), rows));
+	if (!rows->on_demand)
+		return NULL;
+	TRY(gw_statement_plan(s, st, a));
+	return run_portal(f, a, st, params, READ_ON_DEMAND, rows);
 }
 
 static struct err *

@@ -13,8 +13,8 @@ struct pl_name {
 
 /* The names of a block or loop, or of the function itself. */
 struct pl_scope {
-	const char *label;          /* or NULL */
-	const struct pl_stmt *stmt; /* NULL: the function */
+	const char *label;    /* or NULL */
+	struct pl_stmt *stmt; /* NULL: the function */
 	struct pl_name *names;
 	struct pl_scope *outer;
 };

@@ -235,6 +235,7 @@ struct pl_stmt {
 	enum pl_scroll scroll;
 	uint32_t slice;
 	bool dynamic, strict, reverse, stacked, chain;
+	bool ends_early; /* of a loop: a statement in its body leaves it */
 	struct pl_stmt *next;
 };
 

@@ -191,6 +191,15 @@ commit_or_rollback(struct pl_parser *p, struct pl_stmt *s)
 
 /* ---- leaving ---- */
 
+/* Marks the statements around this one, up to but without `last`. */
+static void
+note_early_end(const struct pl_parser *p, const struct pl_scope *last)
+{
+	for (const struct pl_scope *s = p->scope; s != last; s = s->outer)
+		if (s->stmt)
+			s->stmt->ends_early = true;
+}
+
 static struct err *
 exit_or_continue(struct pl_parser *p, struct pl_stmt *s)
 {
@@ -220,6 +229,7 @@ exit_or_continue(struct pl_parser *p, struct pl_stmt *s)
 	if (s->kind == PL_CONTINUE && s->leaves->kind == PL_BLOCK)
 		return ERR(p->arena, ERRCODE_SYNTAX_ERROR,
 		    "block label \"%s\" cannot be used in CONTINUE", label);
+	note_early_end(p, s->kind == PL_EXIT ? scope->outer : scope);
 	return sql_pl_accept(p, "when") ? sql_pl_expr(p, ";", &s->sql) : NULL;
 }
 
@@ -240,6 +250,8 @@ return_statement(struct pl_parser *p, struct pl_stmt *s)
 		    "cannot use %s in a non-SETOF function", verb);
 	if (s->kind == PL_RETURN_QUERY)
 		return sql_pl_query(p, ";", s);
+	if (s->kind == PL_RETURN)
+		note_early_end(p, NULL);
 	if (f->procedure && !sql_pl_at(p, ";"))
 		return syntax(
 		    p, "RETURN cannot have a parameter in a procedure");

@@ -155,6 +155,8 @@ struct gw_overlay_index {
 	uint32_t id, version;               /* of the index, and of its table */
 	struct gw_overlay *entries;         /* primary keys by index key */
 	const struct gw_row_change *newest; /* that `entries` covers */
+	size_t bytes;                       /* about what `entries` takes */
+	uint32_t asked; /* by scans that could do without it */
 	struct gw_overlay_index *next;
 };
 struct gw_overlay_index *gw_overlay_index(

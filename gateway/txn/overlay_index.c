@@ -2,9 +2,16 @@
 
 #include "cluster/key.h"
 #include "expr/index.h"
+#include "expr/inverted/inverted.h"
 #include "gateway/kv/source_large.h"
+#include "gateway/worker/worker.h"
 
 #define BREATHE_CHANGES 1024u
+/* Building entries costs about as much as so many scans without them. */
+#define SCANS_WITHOUT 4u
+/* An index for hints may take this part of the session's memory. */
+#define MEMORY_DIVISOR 8u
+#define ENTRY_BYTES    160u /* besides its key and value */
 
 struct gw_own_index {
 	struct gw_stmt *stmt;
@@ -14,6 +21,7 @@ struct gw_own_index {
 	struct gw_overlay_view rows, entries;
 	const struct gw_row_change *entry; /* the last one; NULL: none yet */
 	uint32_t range;                    /* of the scan's, those done */
+	size_t bytes_max; /* of the entries of a hint; 0 for other scans */
 };
 
 /* Empties the scratch arena, and may put the row there. */
@@ -42,6 +50,33 @@ key_of(struct gw_own_index *x, struct str pk, struct str row, struct str *key)
 	return NULL;
 }
 
+/* A row whose terms cannot be computed is a candidate of every query. */
+static struct err *
+add_postings(struct gw_own_index *x, struct gw_overlay_index *to,
+    const struct gw_row_change *c, struct str row)
+{
+	struct gw_row_change entry = {.table = c->table, .value = c->key};
+	struct ex_postings postings = {0};
+	struct val *inputs;
+	struct buf key;
+
+	if (ex_index_read(x->scratch, x->index, c->key, row, &inputs) ||
+	    ex_postings_of(x->scratch, x->index, inputs, &postings)) {
+		postings.n = 0;
+		ex_postings_always(x->scratch, &postings);
+	}
+	buf_init(&key, x->scratch);
+	for (uint32_t i = 0; i < postings.n; i++) {
+		key.len = 0;
+		buf_str(&key, postings.list[i].key);
+		buf_str(&key, c->key);
+		entry.key = buf_view(&key);
+		TRY(gw_overlay_put(to->entries, &entry));
+		to->bytes += ENTRY_BYTES + entry.key.len + entry.value.len;
+	}
+	return NULL;
+}
+
 /* A version that the view does not show may be older than the index, and have
  * no valid key. */
 static struct err *
@@ -53,14 +88,24 @@ add_entry(struct gw_own_index *x, struct gw_overlay_index *to,
 	struct err *e;
 
 	TRY(row_of(x, c, &row));
+	if (x->what->index->inverted)
+		return add_postings(x, to, c, row);
 	e = key_of(x, c->key, row, &entry.key);
 	if (e)
 		return gw_overlay_find(x->rows, x->what->table->id, c->key) == c
 			   ? e
 			   : NULL;
+	to->bytes += ENTRY_BYTES + entry.key.len + entry.value.len;
 	return entry.key.len ? gw_overlay_put(to->entries, &entry) : NULL;
 }
 
+static bool
+is_full(const struct gw_own_index *x, const struct gw_overlay_index *kept)
+{
+	return x->bytes_max && kept->bytes > x->bytes_max;
+}
+
+/* Leaves the entries incomplete if is_full becomes true. */
 static struct err *
 catch_up(struct gw_own_index *x, struct gw_stmt *s, struct gw_overlay *o,
     struct gw_overlay_index *to)
@@ -70,6 +115,8 @@ catch_up(struct gw_own_index *x, struct gw_stmt *s, struct gw_overlay *o,
 
 	for (const struct gw_row_change *c = newest; c != to->newest;
 	     c = c->older) {
+		if (is_full(x, to))
+			return NULL;
 		if (c->table->t->id == x->what->table->id && c->value.len)
 			TRY(add_entry(x, to, c));
 		if (++n % BREATHE_CHANGES == 0)
@@ -79,24 +126,51 @@ catch_up(struct gw_own_index *x, struct gw_stmt *s, struct gw_overlay *o,
 	return NULL;
 }
 
+static struct err *
+open_entries(struct gw_own_index *x, struct arena *a, struct gw_overlay *o,
+    struct gw_overlay_index *kept)
+{
+	struct err *e;
+
+	x->scratch = arena_new(a, "index key");
+	TRY(ex_index_open(a, x->what->table, x->what->index, &x->index));
+	e = catch_up(x, x->stmt, o, kept);
+	x->entries = gw_overlay_now(kept->entries);
+	return e ? err_copy(a, e) : NULL;
+}
+
 struct err *
 gw_own_index_open(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
     struct gw_overlay_view v, const struct sql_scan_req *what,
     struct gw_own_index **out)
 {
-	struct gw_overlay_index *kept =
-	    gw_overlay_index(o, what->index->id, what->table->version);
-	struct gw_own_index *x = *out = NEW(a, struct gw_own_index);
-	struct err *e;
+	*out = NEW(a, struct gw_own_index);
+	**out = (struct gw_own_index){.stmt = s, .what = what, .rows = v};
+	return open_entries(*out, a, o,
+	    gw_overlay_index(o, what->index->id, what->table->version));
+}
 
-	x->stmt = s;
-	x->what = what;
-	x->scratch = arena_new(a, "index key");
-	x->rows = v;
-	TRY(ex_index_open(a, what->table, what->index, &x->index));
-	e = catch_up(x, s, o, kept);
-	x->entries = gw_overlay_now(kept->entries);
-	return e ? err_copy(a, e) : NULL;
+struct err *
+gw_own_entries(struct gw_stmt *s, struct arena *a, struct gw_overlay *o,
+    struct gw_overlay_view v, const struct cl_table *t,
+    const struct cl_index *index, struct gw_overlay_view *entries, bool *has)
+{
+	struct gw_overlay_index *kept =
+	    gw_overlay_index(o, index->id, t->version);
+	const struct sql_scan_req what = {.table = t, .index = index};
+	struct gw_own_index x = {.stmt = s,
+	    .what = &what,
+	    .rows = v,
+	    .bytes_max = s->worker->conf->session_memory / MEMORY_DIVISOR};
+
+	*has = false;
+	if (is_full(&x, kept) ||
+	    (!kept->newest && kept->asked++ < SCANS_WITHOUT))
+		return NULL;
+	TRY(open_entries(&x, a, o, kept));
+	*entries = x.entries;
+	*has = kept->newest == gw_overlay_newest(o);
+	return NULL;
 }
 
 /* The next entry in the present range, or NULL. */

@@ -24,4 +24,12 @@ struct err *gw_own_index_open(struct gw_stmt *s, struct arena *a,
 struct err *gw_own_index_next(struct gw_own_index *x, struct arena *a,
     const struct gw_row_change **out, struct str *key);
 
+/* For a scan that only has hints. Sets *entries to those of an index of any
+ * kind, or clears *has if they are not worth their time or memory. The value of
+ * an entry is a primary key. Its key is the row's key in the index, or that of
+ * a posting followed by the primary key. May yield. */
+struct err *gw_own_entries(struct gw_stmt *s, struct arena *a,
+    struct gw_overlay *o, struct gw_overlay_view v, const struct cl_table *t,
+    const struct cl_index *index, struct gw_overlay_view *entries, bool *has);
+
 #endif

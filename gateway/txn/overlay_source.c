@@ -30,6 +30,7 @@
 #include "gateway/txn/lock_mark.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_int.h"
+#include "gateway/txn/own_candidates.h"
 #include "gateway/txn/own_rows.h"
 #include "gateway/txn/series_view.h"
 #include "gateway/txn/stream.h"
@@ -45,6 +46,11 @@
 #define GUESS_HIDDEN    16u
 /* Nodes run programs over a table with at most so many uncommitted writes. */
 #define PROGRAM_WRITES_MAX 8192u
+/* Naming so many of them in a program costs as much as one row that it saves.
+ */
+#define KEYS_PER_ROW 8.0
+/* A scan tests so many of them rather than follow its hints. */
+#define TESTED_MAX 32u
 
 struct gw_overlay_source *
 gw_overlay_source_of(struct sql_source *s)
@@ -419,7 +425,8 @@ struct sql_scan {
 	/* The overlay's next row, and its position in the scan's order. */
 	const struct gw_row_change *next;
 	struct str next_order;
-	struct gw_own_index *own; /* of a scan by an index */
+	struct gw_own_index *own;  /* of a scan by an index */
+	struct gw_own_keys listed; /* of a scan that follows its hints */
 	/* If the cluster's limit is a guess: the keys that it has returned, the
 	 * position of the last one, and the limit that is surely enough. */
 	struct map *seen;
@@ -431,40 +438,12 @@ struct sql_scan {
 	uint64_t emitted;
 };
 
-static bool
-in_range(const struct sql_scan *sc, struct str key)
-{
-	const struct sql_scan_req *what = sc->what;
-
-	return str_cmp(key, what->start) >= 0 &&
-	       (!what->end.len || str_cmp(key, what->end) < 0);
-}
-
-/* The next change after `c` (NULL: the first) that leaves a row. */
-static const struct gw_row_change *
-change_after(const struct sql_scan *sc, const struct gw_row_change *c)
-{
-	const struct sql_scan_req *what = sc->what;
-	uint32_t t = what->table->id;
-	struct gw_overlay_view v = sc->view;
-
-	do {
-		if (what->reverse)
-			c = gw_overlay_row_below(v, t, c ? c->key : what->end);
-		else
-			c = gw_overlay_row_from(
-			    v, t, c ? c->key : what->start, c != NULL);
-		if (c && !in_range(sc, c->key))
-			c = NULL;
-	} while (c && !cl_ranges_have(what->among, what->n_among, c->key));
-	return c;
-}
-
 static struct err *
 next_own(struct sql_scan *sc, struct arena *a)
 {
 	if (!sc->what->index) {
-		sc->next = change_after(sc, sc->next);
+		sc->next =
+		    gw_own_row_after(sc->view, sc->what, &sc->listed, sc->next);
 		sc->next_order = sc->next ? sc->next->key : STR_NONE;
 		return NULL;
 	}
@@ -494,28 +473,29 @@ limit_below(struct sql_scan *sc, size_t hidden)
  * transaction has written for `untouched` to drop; or NULL. A search omits rows
  * that lose against others, among which these may be. */
 static const struct ex_program *
-program_around_writes(const struct sql_scan *sc)
+program_around_writes(const struct sql_scan *sc, size_t written)
 {
 	const struct sql_scan_req *what = sc->what;
 	const struct gw_row_change *c = NULL;
-	struct str from = what->index ? STR_NONE : what->start;
 	struct ex_program *p;
 	size_t bytes = 0;
 	uint32_t cap = 0;
 
 	if (!what->program ||
-	    (what->terms && what->terms->op != EX_TERM_NEAREST))
+	    (what->terms && what->terms->op != EX_TERM_NEAREST) ||
+	    (what->rows > 0 && written > TESTED_MAX &&
+		(double)written > KEYS_PER_ROW * what->rows))
 		return NULL;
 	p = arena_dup(sc->arena, what->program, sizeof *p);
-	while (
-	    (c = gw_overlay_from(sc->view, what->table->id, from, c != NULL)) &&
-	    (what->index || in_range(sc, c->key))) {
+	while ((c = what->index ? gw_overlay_from(sc->view, what->table->id,
+				      c ? c->key : STR_NONE, c != NULL)
+				: gw_own_write_after(sc->view, what, c))) {
 		bytes += c->key.len + 2;
 		if (bytes > EX_PROGRAM_PLAIN_BYTES)
 			return NULL;
 		p->plain = arena_more(
 		    sc->arena, p->plain, p->n_plain, &cap, sizeof *p->plain);
-		p->plain[p->n_plain++] = from = c->key;
+		p->plain[p->n_plain++] = c->key;
 	}
 	return p;
 }
@@ -533,7 +513,10 @@ scan_begin(struct sql_scan *sc, struct arena *a)
 	if (!sc->through) {
 		limit_below(sc, mine);
 		sc->req.count_only = false;
-		sc->req.program = program_around_writes(sc);
+		sc->req.program = program_around_writes(sc, mine);
+		if (mine > TESTED_MAX && !what->reverse)
+			TRY(gw_own_candidates(
+			    os, sc->arena, sc->view, what, mine, &sc->listed));
 		TRY(gw_superseded_shield(
 		    os, sc->arena, sc->view, &sc->req, &sc->recheck));
 		TRY(next_own(sc, a));
@@ -559,7 +542,7 @@ index_begin(struct sql_scan *sc, struct arena *a, const struct gw_pinned *p)
 	if (!sc->through) {
 		sc->prefix = p ? p->prefix : STR_NONE;
 		sc->req.limit = sc->req.skip = 0;
-		sc->req.program = program_around_writes(sc);
+		sc->req.program = program_around_writes(sc, touched);
 		TRY(gw_superseded_shield(
 		    os, sc->arena, sc->view, &sc->req, &sc->recheck));
 		if (!p)

@@ -1,0 +1,1 @@
+"""The parts of costs.py; README.md describes them."""

@@ -152,6 +152,47 @@ def a_loop_that_may_set_parameters_outlasts_a_concurrent_truncate() -> None:
 
 
 @claim
+def a_loop_keeps_the_snapshot_of_its_start_if_its_first_rows_need_no_table() -> None:
+    c = w.Conn()
+    pid = numbers(c, "select pg_backend_pid()")[0]
+    for output in ("id", "id + random()"):
+        run(admin, fill("cu_late", 100) + "select pg_advisory_lock(73)")
+        c.send(w.message("Q", w.string(f"""
+            do $$ declare v float8; seen int := 0; begin
+            for v in select {output} from generate_series(1, 400) id
+                     union all select id from cu_late loop
+                perform pg_advisory_xact_lock(73);
+                seen := seen + 1;
+                exit when seen < 0;
+            end loop; assert seen = 500; end $$""")))
+        wait_for(lambda: run(admin, f"""select 1 from pg_stat_activity
+            where pid = {pid} and wait_event_type = 'Lock'"""), 60, "the loop")
+        run(admin, "delete from cu_late")
+        run(admin, "select pg_advisory_unlock(73)")
+        equal(w.error(c.until_ready()).get("M"), None)
+        run(admin, "drop table cu_late")
+
+
+@claim
+def a_query_with_a_row_limit_keeps_that_snapshot_too() -> None:
+    def execute(rows: int, before: bytes = b"") -> int:
+        c.send(before + w.message("E", b"p\0" + rows.to_bytes(4, "big"))
+               + w.message("S", b""))
+        return len(w.rows(c.until_ready()))
+
+    c = w.Conn()
+    run(admin, fill("cu_late", 100))
+    run(c, "begin")
+    sql = "select generate_series(1, 400) union all select id from cu_late"
+    equal(execute(5, w.message("P", b"\0" + w.string(sql) + bytes(2))
+                  + w.message("B", b"p\0" + bytes(7))), 5)
+    run(admin, "delete from cu_late")
+    equal(execute(0), 495)
+    run(c, "commit")
+    run(admin, "drop table cu_late")
+
+
+@claim
 def loops_lock_rows_in_key_order_so_that_they_cannot_deadlock() -> None:
     # Scans sort results of up to 1,000 rows anyway.
     run(admin, fill("cu_order", 1100) + """

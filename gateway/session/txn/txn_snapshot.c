@@ -309,15 +309,33 @@ gw_txn_snapshot_first_row(struct gw_portal *p)
 		gw_snapshot_end_reads(snap);
 }
 
+static bool
+only_reads_shared_tables(const struct sql_prepared *pr)
+{
+	bool reads = false;
+
+	for (const struct sql_need *n = pr->needs; n; n = n->next)
+		reads |=
+		    n->kind == CL_TABLE && !n->system && !cl_id_is_temp(n->id);
+	return reads && !pr->writes && !pr->locks;
+}
+
 struct err *
 gw_txn_snapshot_suspend(struct gw_portal *p, struct arena *a)
 {
-	const struct gw_snapshot *snap = p->run->snapshot;
+	struct gw_snapshot *snap = p->run->snapshot;
 
-	if (!snap || !snap->lazy || !may_resume(p))
+	if (!snap || !may_resume(p))
 		return NULL;
-	p->st->exceeded_limit = true;
-	return gw_snapshot_seal(&p->stmt, a);
+	if (snap->lazy) {
+		p->st->exceeded_limit = true;
+		TRY(gw_snapshot_seal(&p->stmt, a));
+	}
+	/* The first rows have come from no table. The others must not show
+	 * what is committed during the pause. */
+	return !snap->kept.stamp && only_reads_shared_tables(p->plan->prepared)
+		   ? gw_snapshot_take(snap, &p->stmt, a, 0)
+		   : NULL;
 }
 
 struct err *

@@ -8,7 +8,6 @@
 #include "sql/plan/run.h"
 
 #define SQL_POINTS_MAX  65536u        /* keys that several lists make */
-#define SQL_LIST_MAX    (1u << 20)    /* keys that one list makes */
 #define SQL_RANGES_MAX  CL_RANGES_MAX /* ranges of one scan */
 #define SQL_AMONG_BYTES (1u << 20)    /* of the ranges of one call */
 #define SQL_GET_BATCH   256u          /* keys per call of the source */

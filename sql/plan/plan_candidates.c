@@ -48,7 +48,8 @@ list_union(struct sql_choice *c, const struct sql_conj *conj)
 	parts = sql_keys_of_arms(c, conj, &n);
 	for (uint32_t i = 0; parts && i < n; i++)
 		ranges += parts[i]->size.ranges;
-	if (parts && (ranges <= SQL_RANGES_MAX || c->net.one_snapshot))
+	if (parts &&
+	    ranges <= (c->net.one_snapshot ? SQL_POINTS_MAX : SQL_RANGES_MAX))
 		add_parts(c, parts, n, 0);
 }
 

@@ -171,10 +171,28 @@ eq_values(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
 	return true;
 }
 
+/* About what a value of a list takes as a key, if that has no long column. */
+#define LISTED_KEY_BYTES 128u
+
+/* Each value makes a key, with a copy of the other columns. So a huge list must
+ * be shorter than the table, and its keys must fit into a quarter of the
+ * memory.
+ */
 static bool
-is_too_long(const struct sql_key *k, uint32_t values)
+is_too_long(
+    const struct sql_key *k, const struct sql_key_col *c, uint32_t values)
 {
-	return values > (k->t->open ? SQL_POINTS_MAX : SQL_LIST_MAX);
+	size_t memory =
+	    k->x->env->memory_max ? k->x->env->memory_max : SQL_MEMORY_DEFAULT;
+
+	if (values <= SQL_POINTS_MAX)
+		return false;
+	for (uint32_t i = 0; i < (k->index ? k->index->n_columns : k->n); i++)
+		if (&k->cols[i] != c && val_has_bytes(k->cols[i].type) &&
+		    k->cols[i].type != EX_UUID)
+			return true;
+	return k->t->open || values > memory / 4 / LISTED_KEY_BYTES ||
+	       values > sql_table_rows(k->x, k->t);
 }
 
 /* Returns the most values of the column that equal one constant. */
@@ -199,7 +217,7 @@ note_eq(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
 	uint32_t per = equals_max(k, c), n_eq;
 	struct val *eq;
 
-	if (is_too_long(k, n))
+	if (is_too_long(k, c, n))
 		return;
 	eq = NEW_N(k->x->arena, struct val, n * per + 1);
 	if (!eq_values(k, c, vs, n, as_text, eq, &n_eq))
@@ -226,7 +244,7 @@ note_in(struct sql_key *k, struct sql_conj *conj)
 
 	if (e->node != EX_IN || !(c = key_col(k, e->args[0])))
 		return false;
-	if (is_too_long(k, e->n_args - 1))
+	if (is_too_long(k, c, e->n_args - 1))
 		return false;
 	vs = NEW_N(k->x->arena, struct val, e->n_args);
 	for (uint32_t i = 1; i < e->n_args; i++) {
@@ -256,15 +274,15 @@ note_any(struct sql_key *k, struct sql_conj *conj)
 	op = test->node == EX_CALL ? sql_op_name(test->u.func) : NULL;
 	if (!op || strcmp(op, "=") != 0 || array->node != EX_CONST ||
 	    array->position < 0 || array->u.con.null ||
-	    ex_type(array->type)->tag != CL_TAG_ARRAY ||
-	    is_too_long(k, ex_array_open(array->u.con).n))
+	    ex_type(array->type)->tag != CL_TAG_ARRAY)
 		return false;
 	for (uint32_t i = 0; i < 2; i++)
 		if (test->args[i]->node != EX_BOUND ||
 		    test->args[i]->u.col != i)
 			return false;
 	c = key_col(k, e->args[0]);
-	if (!c || ex_type_is_record(c->type))
+	if (!c || ex_type_is_record(c->type) ||
+	    is_too_long(k, c, ex_array_open(array->u.con).n))
 		return false;
 	vs = ex_array_values(k->x->arena, array->u.con, &n);
 	note_eq(k, c, vs, n, conj);

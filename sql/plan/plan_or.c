@@ -9,6 +9,9 @@
 
 #define ARMS_MAX    SQL_POINTS_MAX
 #define NESTING_MAX 8
+/* Lists multiply the arms. An OR that exceeds one request may make so many
+ * ranges for each arm. */
+#define RANGES_PER_ARM 4u
 
 struct arms {
 	struct sql_conjs *items; /* the conjuncts of each arm */
@@ -120,6 +123,7 @@ sql_key_note_or(struct sql_key *k, struct sql_conj *conj)
 	struct sql_key *keys = NULL;
 	struct arms arms;
 	uint32_t cap = 0;
+	uint64_t ranges = 0, own;
 	bool exact = true;
 
 	if (rank == UINT32_MAX || note_row_comparison(k, conj) ||
@@ -128,7 +132,11 @@ sql_key_note_or(struct sql_key *k, struct sql_conj *conj)
 	for (uint32_t i = 0; i < arms.n; i++) {
 		keys = arena_more(k->x->arena, keys, i, &cap, sizeof *keys);
 		keys[i] = narrowed(k, &arms.items[i]);
-		if (sql_key_rank(&keys[i]) <= rank)
+		sql_key_prefix(&keys[i], &own);
+		ranges += own;
+		if (sql_key_rank(&keys[i]) <= rank ||
+		    (arms.n > SQL_RANGES_MAX &&
+			ranges > RANGES_PER_ARM * arms.n))
 			return;
 		for (uint32_t j = 0; exact && j < arms.items[i].n; j++)
 			exact =

@@ -1,8 +1,10 @@
 /* Turns EXISTS, NOT EXISTS and IN conditions of WHERE into semi and anti joins,
  * so that the planner can batch their lookups or hash their rows instead of
  * running a subquery for each row. */
+#include "expr/op.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/new_refusal.h"
+#include "sql/rewrite/leakproof.h"
 #include "sql/rewrite/operands.h"
 #include "sql/rewrite/truth_test.h"
 #include "sql/rewrite/walk.h"
@@ -63,6 +65,59 @@ locks_depend_on_join(const struct sql_bind *b, const struct sql_query *q)
 }
 
 static bool
+may_fail(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return !sql_is_leakproof(e);
+}
+
+static bool
+has_correlated_equality(struct arena *a, const struct sql_sub *sub)
+{
+	struct sql_operands all = {0};
+
+	if (sub->query->where)
+		all = sql_operands_of(a, sub->query->where, EX_AND);
+	for (uint32_t i = 0; i < all.n; i++) {
+		const struct expr *e = all.items[i];
+		const struct ex_op *op = e->node == EX_CALL && e->n_args == 2
+					     ? ex_op_of(e->u.func)
+					     : NULL;
+
+		if (op && strcmp(op->name, "=") == 0 &&
+		    sql_reads_slots(sub->boundary, e->args[0]) !=
+			sql_reads_slots(sub->boundary, e->args[1]))
+			return true;
+	}
+	return false;
+}
+
+/* A run for one outer row gives its values to the subqueries of FROM, and stops
+ * at its first match. A join may compute all their rows. So these must not
+ * fail, unless a LIMIT keeps the values out anyway, and the join needs a key.
+ */
+static bool
+needs_own_runs(struct arena *a, const struct sql_sub *sub)
+{
+	const struct sql_query *q = sub->query;
+
+	for (uint32_t i = 0; sub->boundary->n_captures && i < q->n_rels; i++) {
+		const struct sql_query *from = q->rels[i]->query;
+		struct sql_walk w = {.expr = may_fail};
+
+		if (!from ||
+		    (from->kind == SQL_SELECT_VALUES && !q->rels[i]->lateral))
+			continue;
+		if (!from->limit)
+			sql_walk_query(&w, from);
+		if (w.matched || q->rels[i]->lateral ||
+		    !has_correlated_equality(a, sub))
+			return true;
+	}
+	return false;
+}
+
+static bool
 is_true_limit(const struct expr *e)
 {
 	while (e->node == EX_CALL && e->n_args == 1 && e->type == EX_INT8 &&
@@ -89,7 +144,8 @@ may_flatten(const struct sql_bind *b, const struct sql_query *q,
 	return shape.from && sql_query_is_simple(&shape) && !x->needed &&
 	       !shape.absorbed && !locks_depend_on_join(b, &shape) &&
 	       q->n_rels + shape.n_rels <= SQL_RELS_MAX &&
-	       !from_reads_slots(x, shape.from);
+	       !from_reads_slots(x, shape.from) &&
+	       !needs_own_runs(b->arena, sub);
 }
 
 /* Returns the test of an IN over the base row of q, given its right side. */

@@ -66,6 +66,28 @@ SELECT code FROM ls_t t WHERE code < 9 AND NOT EXISTS (SELECT FROM (SELECT 3 n U
 SELECT code FROM ls_t t WHERE code < 9 AND EXISTS (SELECT FROM (SELECT code FROM ls_t WHERE a = t.a ORDER BY b LIMIT 1) s WHERE s.code = t.code) ORDER BY 1;
 SELECT code FROM ls_t t WHERE code < 9 AND EXISTS (SELECT FROM (SELECT a, sum(b + t.b) n FROM ls_t GROUP BY a) s WHERE s.a = t.a AND n > 6) ORDER BY 1;
 SELECT code FROM ls_t t WHERE code < 9 AND EXISTS (SELECT FROM (SELECT code FROM ls_t ORDER BY code LIMIT t.b * 3) s WHERE s.code = t.code) ORDER BY 1;
+-- The subquery fails for a row that no outer row asks for, or is too large to be read whole.
+-- OFFSET keeps PostgreSQL from making a join.
+DO $$
+DECLARE n int;
+BEGIN
+    EXECUTE format('SELECT count(*) FROM ls_t t WHERE code < 1500 AND (EXISTS (SELECT FROM (SELECT other, max(1 / (other - 4900)) n FROM ls_t GROUP BY other) s
+        WHERE s.other = t.code AND n <= 0 %s))', CASE WHEN to_regnamespace('skaidb') IS NULL THEN 'OFFSET 0' END) INTO n;
+    RAISE NOTICE '%', n;
+END $$;
+SELECT count(*) FROM ls_t t WHERE code < 3 AND EXISTS (SELECT FROM (SELECT x.code FROM ls_t x, ls_t y OFFSET 0) s WHERE s.code + 0 >= t.code);
+-- Keys that would not fit into memory are not made.
+CREATE TABLE ls_few (t text, x int, y int, PRIMARY KEY (t, x, y));
+INSERT INTO ls_few VALUES ('t', 1, 2);
+SELECT count(*) FROM ls_few WHERE t = repeat('t', 2000) AND y = 2 AND x = ANY (array(SELECT generate_series(1, 300000)));
+DO $$
+DECLARE n int;
+BEGIN
+    EXECUTE 'SELECT count(*) FROM ls_few WHERE t = ''t'' AND x = ANY ($1) AND (' || ls_list('y = %s AND x > 0', ' OR ', 3000) || ')'
+        INTO n USING array(SELECT generate_series(1, 1000));
+    RAISE NOTICE '%', n;
+END $$;
+DROP TABLE ls_few;
 WITH u AS (UPDATE ls_t t SET other = -1 WHERE EXISTS (SELECT FROM (SELECT a, b FROM ls_t WHERE other >= 0 ORDER BY other LIMIT 3 FOR UPDATE SKIP LOCKED) s
     WHERE (s.a, s.b) = (t.a, t.b)) RETURNING code) SELECT * FROM u ORDER BY 1;
 -- Local times against instants, around changes of the clock. The sum hides the column from its index.

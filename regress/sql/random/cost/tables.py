@@ -58,7 +58,7 @@ def statements(schema):
     yield f"create table item ({columns}, unique (code))"
     yield insert(1, rows)
     yield "create unique index on item (cart, n);" + INDEXES
-    yield f"""create table line (cart int, n int, amount int, primary key (cart, n));
+    yield """create table line (cart int, n int, amount int, primary key (cart, n));
               insert into line select cart, n, amount from item;
               create table staged as select g * 7 id from generate_series(1, 10) g"""
     yield f"""alter table item enable row level security;

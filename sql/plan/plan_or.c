@@ -189,6 +189,7 @@ key_of_arm(struct sql_choice *c, const struct sql_conjs *arm)
 		struct sql_key k = narrowed(c->keys[i], arm);
 		bool bounded = k.empty;
 
+		k.long_list = c->net.one_snapshot;
 		for (uint32_t j = 0; j < arm->n; j++)
 			bounded |= sql_key_uses(&k, &arm->items[j]);
 		if (!bounded)

@@ -317,7 +317,10 @@ keep(struct client *c)
 		run_fail(c->run, "a backup has failed: %s", j->result.message);
 	client_sleep(c, rng_exp(&c->rng, 3 * SECOND));
 	all->repair_us = sim_now(c->run->sim);
+	/* With tiny pages a node takes 20 s, and new ones come in turn. */
+	c->patience_us = 2 * CHORE_US;
 	must(c, &untimed, "REPAIR CLUSTER");
+	c->patience_us = 0;
 	all->repair_us = 0;
 	if (c->run->fleet->conf.merge_after_us)
 		grow_and_shrink(c);

@@ -11,15 +11,20 @@
 #define HALF   (SILENT / 2)
 
 bool alive = true, known[NODES];
-byte silence[NODES];	/* at each node that has a copy */
+bool waited[NODES];	/* the node has a record of the session, without locks */
+byte silence[NODES];	/* at each node that has a record */
 byte leader, unrenewed;
 byte allowed = SILENT;	/* after the last renewal, until the lock is revoked */
 
 inline move(to)
 {
 	if
+#ifdef IDLE_RECORD_KEPT
+	:: !known[to] && waited[to] -> known[to] = true
+#endif
 	:: !known[to] ->
 	   known[to] = true;
+	   silence[to] = 0;
 #ifndef SILENCE_DROPPED
 	   silence[to] = (silence[leader] > HALF -> HALF : 0);
 #endif
@@ -43,15 +48,19 @@ init {
 	byte i;
 
 	known[0] = true;
+	waited[1] = true;
 	do
 	:: alive = false
 	/* A renewal follows the heirs. */
 	:: d_step { alive ->
-		for (i : 0 .. NODES - 1) { silence[i] = 0 };
+		for (i : 0 .. NODES - 1) { silence[i] = (known[i] -> 0 : silence[i]) };
 		unrenewed = 0; allowed = SILENT }
 	/* A live gateway may be late, but stays within the limit. */
 	:: d_step { silence[leader] <= SILENT && (!alive || unrenewed < SILENT) ->
-		for (i : 0 .. NODES - 1) { silence[i] = silence[i] + known[i] };
+		for (i : 0 .. NODES - 1) {
+			silence[i] = silence[i] +
+			    (known[i] || (waited[i] && silence[i] <= SILENT))
+		};
 		assert(unrenewed <= allowed);
 		unrenewed++ }
 	:: d_step { silence[leader] <= SILENT -> move((leader + 1) % NODES) }

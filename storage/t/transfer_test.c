@@ -483,6 +483,62 @@ hashes_without_room_lock_the_whole_table(void)
 	on_cluster(without_room);
 }
 
+/* A candidate has fetched the locks, has stopped before its first entry, and
+ * has left them here under its own term. */
+static void
+after_an_empty_term(struct rig *r)
+{
+	enum { HOLDER = 101 };
+	struct st_copies valid = {.arena = r->arena};
+	struct st_tenure *t;
+
+	begin_scene();
+	MUST(gets_lock(r->arena, HOLDER, STAYS, 0));
+	t = st_tenure_of(x.leader[HOME]);
+	st_group_step_down(x.leader[HOME]);
+	t->term.incarnation++;
+	AWAIT(first_leads(x.leader[HOME]->gid));
+	st_copies_of_rows(&valid, t, NULL);
+	CHECK(valid.n == 1 && !t->lost);
+	st_holder_end(nr.node, st_holder_find(nr.node, (uint8_t[16]){HOLDER}));
+	end_scene();
+}
+
+static void
+locks_outlast_a_term_without_entries(void)
+{
+	on_cluster(after_an_empty_term);
+}
+
+/* A wait at a barrier leaves a holder without locks, which gets no renewals. */
+static void
+after_a_wait(struct rig *r)
+{
+	enum { HOLDER = 101 };
+	const uint8_t session[16] = {HOLDER};
+	struct st_holder *h;
+
+	begin_scene();
+	h = st_holder_enter(nr.node, session, 1);
+	h->turn.until_us = UINT64_MAX;
+	st_holder_leave(nr.node, h);
+	h->heard_us = 0;
+	receive_hash(r->arena, HOLDER);
+	CHECK(h->heard_us > 0);
+	/* Now the gateway owes renewals, and a copy does not replace them. */
+	h->heard_us = 0;
+	receive_hash(r->arena, HOLDER);
+	CHECK(h->heard_us == 0);
+	st_holder_end(nr.node, h);
+	end_scene();
+}
+
+static void
+silence_counts_from_the_first_lock(void)
+{
+	on_cluster(after_a_wait);
+}
+
 struct locking {
 	struct cl_lock m;
 	struct cl_rows rows;
@@ -1106,6 +1162,9 @@ CU_MAIN("transfer",
 	an_escalated_lock_is_lost_only_with_its_own_shard},
     {"hashes_without_room_lock_the_whole_table",
 	hashes_without_room_lock_the_whole_table},
+    {"locks_outlast_a_term_without_entries",
+	locks_outlast_a_term_without_entries},
+    {"silence_counts_from_the_first_lock", silence_counts_from_the_first_lock},
     {"an_ended_transaction_joins_no_queue",
 	an_ended_transaction_joins_no_queue},
     {"skipped_writes_are_recorded", skipped_writes_are_recorded},

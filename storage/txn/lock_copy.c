@@ -313,13 +313,15 @@ install_rows(struct st_tenure *t, struct st_holder *h,
 	}
 }
 
-/* A copy is no sign of life from a session that the node knows already. */
+/* A copy is no sign of life from a session that has locks on this node. One
+ * that has only waited here gets no renewals, so its silence means nothing. */
 static void
 install_alike(struct st_tenure *t, const struct cl_lock_copy *list, uint32_t n)
 {
 	const uint8_t *session = (const uint8_t *)list->session.p;
 	struct st_holder *h = st_holder_find(t->node, session);
-	bool known = h && h->by.age == list->age;
+	bool known = h && h->by.age == list->age &&
+		     (h->n || h->n_barriers || mutate("idle_holder_silent"));
 
 	if (!known && !(h = st_holder_enter(t->node, session, list->age)))
 		return;
@@ -336,14 +338,15 @@ install_alike(struct st_tenure *t, const struct cl_lock_copy *list, uint32_t n)
 		st_holder_leave(t->node, h);
 }
 
-/* The node has its own record of the holders up to the number `known`. */
+/* The node has its own record of a holder that it heard before `begun_us`. */
 static void
-install_silence(struct st_node *n, const struct cl_lock_copy *y, uint64_t known)
+install_silence(
+    struct st_node *n, const struct cl_lock_copy *y, uint64_t begun_us)
 {
 	struct st_holder *h = st_holder_find(n, (const uint8_t *)y->session.p);
 	uint64_t now = world_watch_us(n->world);
 
-	if (h && h->number > known && now > CL_ROWS_SILENT_US)
+	if (h && h->heard_us >= begun_us && now > CL_ROWS_SILENT_US)
 		h->heard_us = now - CL_ROWS_SILENT_US / 2;
 }
 
@@ -358,7 +361,7 @@ are_alike(const struct cl_lock_copy *x, const struct cl_lock_copy *y)
 void
 st_copies_install(const struct st_copies *c, struct st_tenure *t)
 {
-	uint64_t known = t->node->rowlocks->last_holder;
+	uint64_t begun_us = world_watch_us(t->node->world);
 
 	for (uint32_t at = 0, n; at < c->n; at += n) {
 		const struct cl_lock_copy *y = &c->list[at];
@@ -369,7 +372,7 @@ st_copies_install(const struct st_copies *c, struct st_tenure *t)
 			st_key_leases_inherit(
 			    t->node, st_table_of_key(y->key), y->token);
 		} else if (y->kind == ST_COPY_SILENCE) {
-			install_silence(t->node, y, known);
+			install_silence(t->node, y, begun_us);
 		} else if (y->kind == ST_COPY_RIVAL) {
 			memcpy(by.session, y->session.p, sizeof by.session);
 			st_tenure_add_rival(

@@ -140,13 +140,16 @@ arriving_at(const struct cl_catalog *c, uint32_t placement, uint16_t to)
 	    p ? cl_adoption_table(c, p) : NULL, to, CL_NO_POSITION};
 }
 
-/* If the log of a later leader ends in t->origin, then t->term has committed no
- * entry, and so has granted nothing. */
+/* `term` is the last one in the log of an elected leader. So the terms after it
+ * have committed no entry, and have granted nothing. They have only passed the
+ * same locks on (regress/model/inherit.pml). */
 static bool
 has_locks_of(const struct st_tenure *t, const struct st_ballot *term)
 {
-	return t->generation && (st_ballot_cmp(&t->term, term) == 0 ||
-				    st_ballot_cmp(&t->origin, term) == 0);
+	int order = st_ballot_cmp(&t->term, term);
+
+	return t->generation &&
+	       (order == 0 || (order > 0 && !mutate("later_term_ignored")));
 }
 
 /* Lists what the request asks for. Returns false if the node does not know. */
@@ -413,7 +416,7 @@ static void
 replace_locks(struct fetch *f, struct st_tenure *t, struct st_ballot term)
 {
 	t->generation++;
-	t->term = t->origin = term;
+	t->term = term;
 	t->revoked = false;
 	st_tenure_set_lost(t, f->copies.lost);
 	fetch_end(f, t);
@@ -472,7 +475,6 @@ st_lock_transfer_inherit(struct st_group *g)
 		}
 		replace_locks(f, t, last);
 	}
-	t->origin = last;
 	t->term = term;
 	t->is_first = !g->last;
 	t->revoked_at = 0;

@@ -1,6 +1,7 @@
 #include "storage/placement/rounds.h"
 
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
@@ -112,6 +113,14 @@ ask_round(struct st_rounds *r, uint64_t wait_us)
 	size_t at = 0;
 
 	r->heard = 0;
+	/* A former replica can still name a leader that has been removed. */
+	for (uint32_t i = 0; i < r->placement->n_slots; i++) {
+		if (r->slots[i].done ||
+		    cl_find(c, CL_MEMBER, r->slots[i].member))
+			continue;
+		CODE_PROBE("removed_leader_skipped", true);
+		ask_another(r, i, 0);
+	}
 	while ((o = cl_each(c, CL_MEMBER, &at)) && !r->failed &&
 	       st_leads_catalog(r->node))
 		ask_member(r, o->id, wait_us);

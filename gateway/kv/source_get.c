@@ -616,6 +616,8 @@ batch_send(struct get *g, struct batch *b)
 	    .points = b->msg.points,
 	    .n_points = b->msg.n_points,
 	    .holder = g->what->lock.holder};
+	if (g->what->lock.wait == SQL_ROW_NOWAIT && mutate("nowait_for_update"))
+		b->lock.strength = CL_ROW_UPDATE;
 	if (g->blocked_us && gw_has_level(g->src->stmt, CL_FEATURE_MONITORING))
 		b->lock.waited_us = b->sent_us - g->blocked_us;
 	b->lock.if_alone = g->busy && g->what->lock.if_alone &&

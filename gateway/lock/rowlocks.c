@@ -349,11 +349,11 @@ gw_rowlocks_end(struct gw_rowlocks *l)
 	l->over = l->awaited = true;
 	if (l->listed)
 		list_del(&l->link);
-	if (l->renewal.running || l->n)
+	if ((l->renewal.running || l->n) && !mutate("unlock_deferred"))
 		gw_renewal_wake(&l->renewal);
 	gw_objects_rollback(l->objects, 0);
 	while (l->renewal.running && !l->released &&
-	       !mutate("unlock_unawaited") &&
+	       !mutate("unlock_deferred") && !mutate("unlock_unawaited") &&
 	       cond_wait(&l->answered, WORLD_FOREVER) == WAKE_EVENT)
 		;
 	l->awaited = false;

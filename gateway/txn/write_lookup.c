@@ -40,8 +40,10 @@ change_now(const struct writing *wr, const struct sql_write *w)
 static enum sql_row_lock
 lock_for(const struct sql_write *w)
 {
-	return w->kind == SQL_UPDATE && w->key_stays ? SQL_ROW_NO_KEY_UPDATE
-						     : SQL_ROW_UPDATE;
+	return w->kind == SQL_UPDATE && w->key_stays &&
+		       !mutate("update_locks_key")
+		   ? SQL_ROW_NO_KEY_UPDATE
+		   : SQL_ROW_UPDATE;
 }
 
 /* Whether one request can look up both. A row that moves is locked before its

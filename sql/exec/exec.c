@@ -1,5 +1,6 @@
 /* Runs: their memory, and the node that is pulled. */
 #include "base/arena_room.h"
+#include "base/mutate.h"
 #include "sql/exec/build.h"
 #include "sql/exec/meter.h"
 #include "sql/exec/nested.h"
@@ -46,7 +47,7 @@ sql_pull(struct sql_node *n, struct val **row)
 struct err *
 sql_pull_some(struct sql_node *n, uint64_t wanted, struct val **row)
 {
-	n->wanted = wanted;
+	n->wanted = mutate("limit_unheeded") ? 0 : wanted;
 	return sql_pull(n, row);
 }
 

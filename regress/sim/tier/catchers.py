@@ -69,6 +69,8 @@ def exists(catcher: str, scenario_code: str) -> bool:
             return (TOP / f"{program}.c").exists()
         case ["sql", script]:
             return (TOP / f"regress/sql/scripts/{script}.sql").exists()
+        case ["schedules", seeds]:
+            return bool(re.fullmatch(r"\d+-\d+", seeds))
         case ["cluster", program, claim]:
             path = TOP / f"regress/cluster/{program}.py"
             return path.exists() and f"\ndef {claim}(" in path.read_text()

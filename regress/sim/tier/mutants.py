@@ -8,6 +8,7 @@ from runs import TOP, Result, Simulator, Tier, build, command_line, execute
 
 # A mutant can make a run hang. No scenario needs a third of this processor time.
 CPU_SECONDS = 60
+SCHEDULES = "regress/sql/random/run --schedules --shrink 0 --jobs 2".split()
 
 
 def run_mutated(sim: Simulator, mutant: Mutant, seed: str) -> Result:
@@ -52,7 +53,7 @@ def run_directed(directory: Path, catcher: str, mutant: str | None) -> Result:
         path = directory / names[0]
         return execute([path], command_line(str(path), MUTATE=mutant), mutant,
                        cwd=directory)
-    argv = [f"regress/{kind}/run", *names]
+    argv = SCHEDULES + names if kind == "schedules" else [f"regress/{kind}/run", *names]
     repeat = command_line(" ".join(argv), VARIANT="mutations", MUTATE=mutant)
     return execute(["env", "SKAIDB_VARIANT=mutations", *argv], repeat, mutant, cwd=TOP)
 

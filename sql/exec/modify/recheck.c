@@ -178,6 +178,8 @@ sql_recheck_rows(struct sql_exec *x, struct arena *a,
 		if (hops == HOPS_MAX)
 			return sql_lost_race(x->arena);
 		TRY(lock_keys(&p));
+		if (mutate("recheck_conflicts") && is_in_doubt(&p, p.rows[0]))
+			return sql_lost_race(x->arena);
 		TRY(follow(&p));
 	}
 	return hops > 1 ? check_distinct(&p, rows, read, n) : NULL;

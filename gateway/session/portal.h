@@ -106,6 +106,8 @@ struct sql_source *gw_txn_source(
     struct gw_session *s, struct gw_portal *p, bool writes);
 /* Returns the block's read set, or NULL if its reads are not validated. */
 struct gw_reads *gw_txn_reads(struct gw_session *s);
+/* The statement that has taken the block's snapshot is about to restart. */
+void gw_txn_forget_reads(struct gw_session *s);
 /* A utility begins. Below CL_FEATURE_TRANSACTIONAL_DDL, one that changes
  * definitions is not part of its block, and commits what the block has written
  * just before it does so. */

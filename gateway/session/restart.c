@@ -25,6 +25,7 @@ struct restart {
 	uint32_t locks;
 	size_t out_len;
 	bool untold, resumed;
+	bool had_read; /* the block had a snapshot or a read set */
 	uint64_t calls, portals;
 	struct gw_assumption assumption;
 	bool assumed_wrongly; /* the last attempt has */
@@ -292,6 +293,8 @@ rewind_portal(struct gw_session *s, struct gw_portal *p, struct restart *r)
 	p->run->cursor = NULL;
 	p->run->definitions = NULL;
 	p->run->opened = p->run->describing = false;
+	if (!r->had_read)
+		gw_txn_forget_reads(s);
 }
 
 /* Commits the block that began for the statement. If that surely applied
@@ -326,6 +329,7 @@ gw_restart_run(
 	    .out_len = s->out.len,
 	    .untold = p->run->untold,
 	    .resumed = p->run->opened,
+	    .had_read = s->snapshot || s->reads,
 	    .calls = s->nesting.calls,
 	    .portals = s->portals_made};
 	struct err *e;

@@ -2,11 +2,13 @@
 """Snapshot reads on three nodes: statements and blocks see each transaction whole or
 not at all, also through failures, moves and schema changes; so do time travel and
 pg_dump."""
+import itertools
 import os
 import random
 import subprocess
 import tempfile
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
 
@@ -256,6 +258,34 @@ def a_name_that_passes_to_a_new_table_or_column_is_refused():
         cur.execute("savepoint s")
         equal(error(cur, sql).pgcode, "72000", sql)
         cur.execute("rollback to s")
+
+
+@claim
+def a_first_statement_that_waits_for_a_migration_takes_a_later_snapshot():
+    migrations = ("alter table late alter cents type numeric",
+                  "truncate late; insert into late values (1, 7, 0)",
+                  "create table n (like late including all); insert into n table late;"
+                  "drop table late; alter table n rename to late")
+    uses = ("update late set cents = 0 where id = 1",
+            "select from late where id = 1 for update")
+    accounts("late")
+    for level, migration, use in itertools.product(
+            ("repeatable read", "serializable"), migrations, uses):
+        owner = session("begin", migration, gateway=1)
+        cur = session("begin isolation level " + level)
+        with ThreadPoolExecutor() as pool:
+            done = pool.submit(cur.execute, use)
+            wait_for(lambda: cluster.query(
+                "select pg_blocking_pids(%s) <> '{}'",
+                (cur.connection.get_backend_pid(),))[0][0], 30, use + " waits")
+            owner.execute("commit")
+            done.result()
+        equal(cur.rowcount, 1, f"{use}, after {migration}")
+        before = rows(cur, "select tag from late where id = 1")
+        cluster.query("insert into late values (-1, 0, -1)")
+        equal(rows(cur, "select tag from late where id in (1, -1)"), before)
+        cluster.query("delete from late where id = -1")
+        cur.execute("commit")
 
 
 @claim

@@ -235,6 +235,20 @@ gw_txn_reads(struct gw_session *s)
 	return s->reads;
 }
 
+/* The client has seen nothing of this snapshot, and a new one fits the catalog
+ * of the next attempt. */
+void
+gw_txn_forget_reads(struct gw_session *s)
+{
+	if (!s->snapshot || s->snapshot->past || mutate("first_snapshot_kept"))
+		return;
+	gw_snapshot_unref(s->snapshot);
+	s->snapshot = NULL;
+	gw_reads_unref(s->reads);
+	s->reads = NULL;
+	gw_pending_enter(s->pending, s->database, s->overlay, NULL);
+}
+
 static struct gw_overlay_rules
 block_rules(const struct gw_session *s, const struct gw_derived *d)
 {

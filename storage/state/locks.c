@@ -94,7 +94,7 @@ st_lock_req_init(
 		wants[kept] = wants[i];
 		wants[kept].hash =
 		    XXH3_64bits(wants[i].key.p, wants[i].key.len);
-		wants[kept].blocked = false;
+		wants[kept].blocked = wants[kept].upgrades = false;
 		wants[kept].link = (struct list){NULL, NULL};
 		wants[kept].req = req;
 		kept++;
@@ -223,6 +223,21 @@ run_in_the_way(const struct st_locks *l, const struct st_lock_want *w)
 	return NULL;
 }
 
+/* An upgrade waits only for granted locks. A waiter ahead of it may need the
+ * lock that its owner has, so waiting for that one could be a deadlock. */
+static bool
+passes_waiters(const struct st_lock_want *w)
+{
+	return w->upgrades && !mutate("upgrade_overtaken");
+}
+
+/* Whether w waits for x, which stands before it. */
+static bool
+waits_for(const struct st_lock_want *w, const struct st_lock_want *x)
+{
+	return conflict(x, w) && !(x->blocked && passes_waiters(w));
+}
+
 /* The first that stands before w and conflicts with it; w itself may be in the
  * queue or not. */
 static const struct st_lock_want *
@@ -235,7 +250,7 @@ blocker_of(const struct list *bucket, const struct st_lock_want *w)
 
 		if (x == w)
 			break;
-		if (conflict(x, w))
+		if (waits_for(w, x))
 			return x;
 	}
 	return NULL;
@@ -262,7 +277,7 @@ began_later(const struct st_lock_req *x, const struct st_lock_req *than)
  * the owner waits for it already, it is behind that: the same request, sent
  * again, would otherwise wait for those who wait for the first copy. */
 static struct list *
-place_of(const struct st_locks *l, const struct st_lock_want *w)
+place_of(const struct st_locks *l, struct st_lock_want *w)
 {
 	struct list *bucket = bucket_of(l, w->hash);
 	struct list *waits = NULL, *later = bucket;
@@ -285,7 +300,7 @@ place_of(const struct st_locks *l, const struct st_lock_want *w)
 		fits = fits && (x->blocked || !conflict(x, w));
 		if (!st_lock_same_owner(x->req->by, w->req->by))
 			continue;
-		if (x->blocked && x->lock >= w->lock)
+		if (x->blocked && x->lock >= w->lock && !has)
 			return at->next;
 		has |= !x->blocked;
 	}
@@ -296,6 +311,7 @@ place_of(const struct st_locks *l, const struct st_lock_want *w)
 		has = owns(l, w->req->by, &any, true);
 		fits = fits && !run_in_the_way(l, w);
 	}
+	w->upgrades = has;
 	return (has || fits) && waits ? waits : later;
 }
 
@@ -660,12 +676,15 @@ static void
 unblock(struct st_locks *l, const struct st_lock_want *gone)
 {
 	struct list *bucket = bucket_of(l, gone->hash);
-	struct ahead ahead[CL_ROW_UPDATE + 1] = {{NULL, false}}; /* by lock */
+	/* By lock: all wants so far, and the granted ones. */
+	struct ahead ahead[CL_ROW_UPDATE + 1] = {{NULL, false}};
+	struct ahead held[CL_ROW_UPDATE + 1] = {{NULL, false}};
 
 	LIST_FOREACH_SAFE(at, bucket)
 	{
 		struct st_lock_want *w =
 		    LIST_ENTRY(at, struct st_lock_want, link);
+		const struct ahead *rivals = passes_waiters(w) ? held : ahead;
 		bool blocked = false;
 
 		if (!same_key(w, gone))
@@ -673,10 +692,12 @@ unblock(struct st_locks *l, const struct st_lock_want *gone)
 		for (int i = 0; i <= CL_ROW_UPDATE; i++)
 			blocked |= cl_row_lock_excludes(
 				       w->lock, (enum cl_row_lock)i) &&
-				   in_the_way(&ahead[i], w->req);
+				   in_the_way(&rivals[i], w->req);
 		add_ahead(&ahead[w->lock], w->req);
 		if (w->blocked && !blocked && !run_in_the_way(l, w))
 			grant(l, w);
+		if (!w->blocked)
+			add_ahead(&held[w->lock], w->req);
 	}
 }
 
@@ -795,7 +816,7 @@ st_locks_blockers(const struct st_locks *l, const struct st_lock_req *req,
 			const struct st_lock_want *x =
 			    LIST_ENTRY(at, struct st_lock_want, link);
 
-			if (x->req->by && conflict(x, w))
+			if (x->req->by && waits_for(w, x))
 				fn(arg, x->req->by);
 		}
 		for (at = l->sets.next; w->blocked && at != &l->sets;

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "cluster/locks.h"
 #include "regress/lib/cu.h"
 
 static int granted;
@@ -268,6 +269,115 @@ who_need_not_wait_passes_those_who_do(void)
 	CHECK(granted == 2 && !r[3].n_blocked);
 	st_locks_release(&l, &r[3]);
 	CHECK(l.n_wants == 0);
+	arena_free(a);
+}
+
+enum { OWNERS = 5, ASKS = 3 };
+
+/* The requests of one owner. Only the last one can wait. */
+struct asker {
+	struct st_lock_owner by;
+	struct st_lock_req reqs[ASKS];
+	struct st_lock_want wants[ASKS];
+	int n;
+};
+
+static bool
+is_waiting(const struct asker *x)
+{
+	return x->n && x->reqs[x->n - 1].n_blocked;
+}
+
+static void
+add_edge(void *edges, const struct st_lock_owner *to)
+{
+	*(unsigned *)edges |= 1u << (to->session[0] - 1);
+}
+
+/* The owners whose granted locks conflict with x's request k. */
+static unsigned
+holders_in_the_way(const struct asker *all, const struct asker *x, int k)
+{
+	unsigned edges = 0;
+
+	for (const struct asker *y = all; y < all + OWNERS; y++)
+		for (int i = 0; y != x && i < y->n - is_waiting(y); i++)
+			if (cl_row_lock_excludes(
+				y->wants[i].lock, x->wants[k].lock))
+				add_edge(&edges, &y->by);
+	return edges;
+}
+
+static bool
+has_cycle(unsigned edges[OWNERS])
+{
+	for (int via = 0; via < OWNERS; via++)
+		for (int from = 0; from < OWNERS; from++)
+			if (edges[from] >> via & 1)
+				edges[from] |= edges[via];
+	for (int i = 0; i < OWNERS; i++)
+		if (edges[i] >> i & 1)
+			return true;
+	return false;
+}
+
+static void
+end_asker(struct st_locks *l, struct asker *x)
+{
+	while (x->n)
+		st_locks_release(l, &x->reqs[--x->n]);
+}
+
+static void
+ask_at_random(struct st_locks *l, struct asker *x, uint64_t random)
+{
+	struct st_lock_req *r = &x->reqs[x->n];
+	struct st_lock_want *w = &x->wants[x->n++];
+
+	*w = (struct st_lock_want){
+	    .key = STR("k"), .lock = (enum cl_row_lock)(random % 4)};
+	*r = (struct st_lock_req){.by = &x->by,
+	    .granted = granted_ev,
+	    .first = random / 4 % 4 == 0,
+	    .since_us = random / 16 % 8};
+	st_lock_req_init(r, w, 1);
+	(void)st_locks_acquire(l, r);
+}
+
+static void
+the_order_of_a_queue_makes_no_deadlock(void)
+{
+	struct arena *a = arena_new(NULL, "locks");
+	struct asker all[OWNERS] = {0};
+	struct st_locks l;
+
+	st_locks_init(&l, a);
+	srand((unsigned)cu_seed());
+	for (int i = 0; i < OWNERS; i++)
+		all[i].by.session[0] = (uint8_t)(i + 1);
+	for (int step = 0; step < 200000; step++) {
+		unsigned queued[OWNERS] = {0}, held[OWNERS] = {0};
+		struct asker *x = &all[(unsigned)rand() % OWNERS];
+
+		if (x->n == ASKS || (unsigned)rand() % 8 == 0)
+			end_asker(&l, x);
+		else if (!is_waiting(x))
+			ask_at_random(&l, x, (unsigned)rand());
+		for (int i = 0; i < OWNERS; i++) {
+			for (int k = 0; k < all[i].n - is_waiting(&all[i]); k++)
+				MUST(!holders_in_the_way(all, &all[i], k));
+			if (!is_waiting(&all[i]))
+				continue;
+			st_locks_blockers(&l, &all[i].reqs[all[i].n - 1],
+			    add_edge, &queued[i]);
+			held[i] =
+			    holders_in_the_way(all, &all[i], all[i].n - 1);
+		}
+		if (!has_cycle(queued))
+			continue;
+		MUST(has_cycle(held));
+		end_asker(&l, x);
+	}
 	arena_free(a);
 }
 
@@ -624,6 +734,8 @@ CU_MAIN("locks",
 	an_upgrade_waits_for_a_lock_that_has_passed_a_waiter},
     {"shared_locks_do_not_wait_for_each_other",
 	shared_locks_do_not_wait_for_each_other},
+    {"the_order_of_a_queue_makes_no_deadlock",
+	the_order_of_a_queue_makes_no_deadlock},
     {"unlisted_request_is_listed_when_another_asks",
 	unlisted_request_is_listed_when_another_asks},
     {"one_key_twice_is_one_lock_the_stronger_one",

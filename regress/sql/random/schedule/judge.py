@@ -6,7 +6,7 @@ from collections import namedtuple
 from .findings import Finding, of_claim, of_mismatch
 from .model import PROBE, sees_locks
 from .reads import is_change
-from .replay import Plan, Replay, claims
+from .replay import OWN_DEADLOCK, Plan, Replay, claims
 
 SERIAL_ORDERS = 120
 # A search ends after so many replays, and follows no plan that `depth` successive
@@ -71,6 +71,11 @@ class Verdict:
 
     def conclude(self):
         best, claim = self.best(), self.first_open_claim()
+        # PostgreSQL would have ended one of the transactions by then.
+        if claim and any(r.undefined == OWN_DEADLOCK and r.mismatch
+                         and r.mismatch.tick <= claim.tick for r in self.replays[:1]):
+            self.undefined = OWN_DEADLOCK
+            return
         if claim:
             self.findings.append(of_claim(claim, self.replays))
         if best.mismatch:

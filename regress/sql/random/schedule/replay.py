@@ -5,6 +5,7 @@ claims that it confirms: each tick of a wait, each conflict error, and each prob
 statement that had a conflict error is made to fail here too, confirmed or not, so that
 the later answers can still be compared.
 """
+import re
 from collections import namedtuple
 
 from migration.accepted import accepted
@@ -19,6 +20,8 @@ from .stepper import LATE, SOON, Stepper
 
 CONFLICTS = ("40001", "40P01", "55P03", "72000")
 DEFERRED = "set constraints all immediate"
+OWN_DEADLOCK = "a deadlock that only PostgreSQL has"
+ORDER = re.compile(r"order by (\w+(?: desc)?)")
 
 # `starts` has pairs of an event's tick and the later tick at which it is sent instead.
 # `first` has the ticks of the events that go first when several can. With `weak`, a
@@ -137,8 +140,14 @@ class Replay:
         if event.error in CONFLICTS:
             return
         del self.current[event.session]
-        if not self.is_equal(event, got):
-            self.stop(event, got)
+        if self.is_equal(event, got):
+            return
+        # Two upgrades of a table lock fail at once, without a wait.
+        if failure(got) == "40P01":
+            self.undefined = OWN_DEADLOCK
+        elif event in self.passes and "key share skip locked" in event.sql:
+            self.undefined = "a row that PostgreSQL awaits despite SKIP LOCKED"
+        self.stop(event, got)
 
     def stop(self, event, theirs):
         self.mismatch = Mismatch(self.tick, event, theirs)
@@ -197,7 +206,7 @@ class Replay:
         if not self.stepper.deadlocked():
             self.undefined = "a cycle that PostgreSQL ends by reordering a queue"
         elif any(self.current[s] in self.passes for s in cycles):
-            self.undefined = "a deadlock that only PostgreSQL has"
+            self.undefined = OWN_DEADLOCK
         self.stop(min((self.current[s] for s in cycles), key=lambda e: e.arrival),
                   "40P01")
 
@@ -209,7 +218,7 @@ class Replay:
         unordered = [e for e in self.history.events
                      if e.step.unordered and e.tick <= event.ended <= e.ended]
         if event.error == "40P01":
-            return bool(unordered) or (
+            return bool(unordered) or self.races_in_another_order(event) or (
                 waits and event.session in self.stepper.deadlocked())
         if event.error == "55P03":
             # FOR KEY SHARE NOWAIT waits for the later versions of a row.
@@ -218,6 +227,13 @@ class Replay:
         if event in unordered and (theirs or waits) and event.level != "read committed":
             return True
         return event in self.watches and self.watches[event].has_changed()
+
+    def races_in_another_order(self, event):
+        """Statements that wake together run side by side, which no replay shows."""
+        waited = self.history.waiting(event.ended - 1)
+        orders = {e: ORDER.findall(e.sql) for e in waited if e.ended == event.ended}
+        return bool(orders.get(event)) and any(
+            order and order != orders[event] for order in orders.values())
 
     def note_passes(self):
         for session, blockers in self.edges.items():

@@ -163,6 +163,8 @@ struct getting {
 	size_t n;
 	struct str *claimed; /* for which may_hide_entry holds */
 	size_t n_claimed;
+	size_t *weak; /* positions of written rows that need a stronger lock */
+	size_t n_weak;
 	struct sql_row *rows;
 	bool *found;
 };
@@ -291,6 +293,37 @@ check_claimed(const struct getting *g)
 	return NULL;
 }
 
+/* An update of no key has let key sharers pass, which FOR UPDATE must not. */
+static bool
+is_weakly_locked(const struct getting *g, struct str key)
+{
+	const struct gw_rowlocks *locks = g->os->src.stmt->locks;
+
+	return locks && g->what->lock.relies &&
+	       g->what->lock.strength == SQL_ROW_UPDATE &&
+	       gw_rowlocks_granted(locks, g->what->table->id, key) ==
+		   SQL_ROW_NO_KEY_UPDATE;
+}
+
+static struct err *
+strengthen_locks(const struct getting *g, const struct str *asked)
+{
+	struct sql_source *cluster = g->os->cluster;
+	const struct sql_get_req what = {
+	    .table = locked_table(g), .lock = g->what->lock};
+	struct str *keys = NEW_N(g->arena, struct str, g->n_weak);
+	struct sql_row *rows = NEW_N(g->arena, struct sql_row, g->n_weak);
+	bool *locked = NEW_N(g->arena, bool, g->n_weak);
+
+	for (size_t i = 0; i < g->n_weak; i++)
+		keys[i] = asked[g->weak[i]];
+	TRY(cluster->ops->get(
+	    cluster, g->arena, &what, keys, g->n_weak, rows, locked));
+	for (size_t i = 0; what.lock.wait == SQL_ROW_SKIP && i < g->n_weak; i++)
+		g->found[g->weak[i]] = locked[i];
+	return NULL;
+}
+
 /* `now` is the key's change. */
 static bool
 is_touched(const struct gw_overlay_source *os, uint32_t table, struct str key,
@@ -388,6 +421,11 @@ overlay_get(struct sql_source *s, struct arena *a,
 		if (c) {
 			TRY(change_row(
 			    os, a, &what->read, c, &rows[i], &found[i]));
+			if (!found[i] || !is_weakly_locked(&g, keys[i]))
+				continue;
+			if (!g.weak)
+				g.weak = NEW_N(a, size_t, n);
+			g.weak[g.n_weak++] = i;
 			continue;
 		}
 		if (may_have && find_locked(&g, keys[i], &locked)) {
@@ -402,6 +440,8 @@ overlay_get(struct sql_source *s, struct arena *a,
 	}
 	if (g.n_claimed)
 		TRY(check_claimed(&g));
+	if (g.n_weak)
+		TRY(strengthen_locks(&g, keys));
 	return get_below(&g);
 }
 

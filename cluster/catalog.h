@@ -339,6 +339,9 @@ struct cl_partitioning {
 	uint32_t icu_version;
 	const struct cl_stored_sql *key;
 	uint32_t parent; /* the OID of the table that it is a partition of */
+	/* DETACH CONCURRENTLY has hidden it from new snapshots of the parent,
+	 * and has not ended yet. */
+	bool detach_pending;
 	const struct cl_stored_sql *bound;
 };
 

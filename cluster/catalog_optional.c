@@ -289,6 +289,7 @@ static const struct field fields[] = {
     [285] = {CL_EXTENSION, TEXT, IN_OBJECT(u.extension.config), 0},
     [286] = {CL_EXTENSION, TEXT, IN_OBJECT(u.extension.initial_acls), 0},
     [296] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.mock_secret), 0},
+    [310] = {CL_TABLE, FLAG, IN_OBJECT(u.table.partitioning.detach_pending), 0},
     [320] = {CL_DATABASE, NUMBER, IN_OBJECT(u.database.kept_level), 0},
 };
 

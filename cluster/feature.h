@@ -318,6 +318,8 @@
 #define CL_FEATURE_KEPT_COMPATIBILITY 12u
 /* A condition may mark expressions that are NULL where they fail. */
 #define CL_FEATURE_NULL_ON_ERROR 12u
+/* cl_partitioning.detach_pending. */
+#define CL_FEATURE_PENDING_DETACH 12u
 /* A drop asks the gateways whether temporary tables store its types. */
 #define CL_FEATURE_TEMP_TYPE_USERS 12u
 /* A database lists the built-ins' names that its own objects keep. */

@@ -199,6 +199,14 @@ static const struct sample {
 	     .partitioning.icu_version = 72}},
 	"81 00 00 00 0174 00 00 00 00 01 02 0162 17 00 00 00 00 00 03  "
 	"03 00 020207  c601 00 48  00"},
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"),
+	     .n_columns = 1,
+	     .columns = &added[1],
+	     .next_column = 3,
+	     .partitioning.detach_pending = true}},
+	"81 00 00 00 0174 00 00 00 00 01 02 0162 17 00 00 00 00 00 03  "
+	"03 00 020207  b602 00  00"},
     {{.kind = CL_DATABASE,
 	 .u.database = {0, 10, STR("d"),
 	     .locale = {CL_PROVIDER_ICU, STR("a"), STR("b"), STR("c"), STR("1"),
@@ -266,6 +274,8 @@ level_of(const struct cl_object *o)
 	    (o->u.type.exact ||
 		(o->u.type.n_fields && o->u.type.fields->default_collation)))
 		return CL_FEATURE_EXACT_TYPES;
+	if (o->kind == CL_TABLE && o->u.table.partitioning.detach_pending)
+		return CL_FEATURE_PENDING_DETACH;
 	if (o->kind == CL_TABLE && o->u.table.unverified)
 		return CL_FEATURE_CONVERSION;
 	if (o->extension ||

@@ -2,6 +2,9 @@
  * prepared statements of the protocol, as in PostgreSQL. */
 #include "gateway/session/activity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_uses.h"
+#include "gateway/session/txn/txn_snapshot.h"
+#include "sql/bind/compatibility.h"
 
 /* pg_prepared_statements and pg_cursors show the client's whole query. The
  * limit keeps each statement of a long script from copying that script. */
@@ -62,6 +65,24 @@ gw_util_reparse(struct gw_portal *p, struct gw_statement *st)
 	return NULL;
 }
 
+/* Above READ COMMITTED, PREPARE counts as a query of the block, as in
+ * PostgreSQL. The statement then runs on the tables that it was prepared for.
+ */
+static struct err *
+plan_in_block(
+    struct gw_session *s, struct gw_portal *p, struct gw_statement *st)
+{
+	TRY(gw_statement_plan(s, st, p->arena));
+	if (!s->overlay || !gw_settings_derived(s->settings)->serializable ||
+	    !st->plan || sql_written_for(p->arena, &p->env, SQL_RELEASE_11))
+		return NULL;
+	TRY(gw_portal_use_to_read(
+	    p, st->plan->catalog, st->plan->prepared->needs));
+	TRY(gw_txn_snapshot_query(s, p));
+	gw_txn_snapshot_drop(p);
+	return NULL;
+}
+
 static struct err *
 prepare(struct gw_session *s, struct gw_portal *p)
 {
@@ -80,7 +101,7 @@ prepare(struct gw_session *s, struct gw_portal *p)
 	if (!e)
 		e = gw_util_reparse(p, st);
 	if (!e)
-		e = gw_statement_plan(s, st, p->arena);
+		e = plan_in_block(s, p, st);
 	if (!e)
 		e = arena_check(p->arena);
 	if (e) {

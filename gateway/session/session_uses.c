@@ -342,6 +342,22 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
 }
 
 struct err *
+gw_portal_use_to_read(struct gw_portal *p, const struct cl_catalog *c,
+    const struct sql_need *needs)
+{
+	struct sql_need *reads = NULL;
+
+	for (; needs; needs = needs->next) {
+		struct sql_need *n = arena_dup(p->arena, needs, sizeof *n);
+
+		n->privileges = CL_SELECT;
+		n->next = reads;
+		reads = n;
+	}
+	return gw_portal_use(p, c, reads, &(bool){0});
+}
+
+struct err *
 gw_session_use_sequence(struct gw_session *s, struct arena *a, uint32_t oid)
 {
 	if (cl_id_is_temp(oid))

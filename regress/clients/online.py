@@ -442,8 +442,10 @@ def a_partition_that_is_being_detached_gets_no_new_rows():
     a.cancel()
     equal(detach.end().pgcode, "57014")
     run(old, "commit")
-    run(a, "insert into p values (5)")
-    equal(one(a, "select count(*) from p"), 5)
+    run(c, "commit")
+    fails(a, "insert into p values (5)", errors.CheckViolation)
+    run(a, "alter table p detach partition t finalize")
+    equal(one(a, "select count(*) from t"), 4)
 
 
 @claim
@@ -455,6 +457,8 @@ def a_partition_that_is_being_detached_is_hidden_from_new_statements():
         b = writer("prepare q as " + count, "execute q")
         old = writer(begin, "insert into p values (3, 3)")
         past = one(b, "select clock_timestamp()::text")
+        if cancel:  # This level has no pending state.
+            run(a, "set skaidb.compatibility_level = 11")
         detach = blocked(a, "alter table p detach partition t concurrently", old)
         new = user(begin)
         equal([one(old, count), one(new, count), one(b, "execute q")], [3, 0, 0])
@@ -468,11 +472,99 @@ def a_partition_that_is_being_detached_is_hidden_from_new_statements():
             equal(detach.end().pgcode, "57014")
             fails(new, count, errors.SnapshotTooOld)
         run(old, "commit")
-        if not cancel:
+        if cancel:
+            equal(one(b, count), 3)
+        else:
             equal(detach.end(), None)
             equal(one(new, count), 0)
         equal(one(b, "select sum(n) from t"), 6)
         close_all()
+
+
+DETACH = "alter table p detach partition t concurrently"
+FINALIZE = "alter table p detach partition t finalize"
+
+
+def two_partitions(*statements):
+    return fresh("create table p (like t including all) partition by range (id)",
+                 "alter table p attach partition t for values from (0) to (9)",
+                 "create table u partition of p for values from (9) to (99)",
+                 "insert into u values (10, 10)", *statements)
+
+
+def interrupt_detach(a, *users):
+    detach = blocked(a, DETACH, *users)
+    a.cancel()
+    equal(detach.end().pgcode, "57014")
+
+
+@claim
+def an_interrupted_detach_stays_pending_until_finalize():
+    a = two_partitions("create table c (id int references p)")
+    fails(a, FINALIZE, errors.ObjectNotInPrerequisiteState)
+    b = writer("prepare q as select sum(n) from p", "execute q")
+    reader = user("begin", "table p")
+    interrupt_detach(a, reader)
+    equal(rows(b, "select inhrelid::regclass::text from pg_inherits where inhdetachpending"),
+          [("t",)])
+    equal(rows(b, "select relid::text from pg_partition_tree('p')"), [("p",), ("u",)])
+    equal(one(b, "select pg_partition_root('t')::text"), "t")
+    equal(one(b, "execute q"), 10)
+    for sql in ("select from p where id = 1", "select from p where id = 1 for update",
+                "update p set n = 0 where id = 1 returning 1",
+                "delete from p where id < 9 returning 1"):
+        equal((sql, rows(b, sql)), (sql, []))
+    for sql in ("insert into p values (3)", "update p set id = 3",
+                "insert into p values (1) on conflict (id) do update set n = 0"):
+        fails(b, sql, errors.CheckViolation)
+    fails(b, "insert into c values (1)", errors.ForeignKeyViolation)
+    run(b, "insert into c values (10)", "insert into t values (3, 3)")
+    run(reader, "commit")
+    for sql in "alter table t add check (n > 0)", DETACH.replace(" t ", " u "):
+        fails(b, sql, errors.ObjectNotInPrerequisiteState)
+    finalize = blocked(a, FINALIZE, run(reader, "begin", "table t"))
+    run(reader, "commit")
+    equal(finalize.end(), None)
+    run(b, "alter table p attach partition t for values from (0) to (9)")
+    equal(one(b, "execute q"), 16)
+
+
+@claim
+def changes_of_the_parent_keep_the_rows_of_a_pending_partition():
+    a = two_partitions()
+    reader = user("begin", "table p")
+    interrupt_detach(a, reader)
+    run(reader, "commit")
+    run(a, "truncate p")
+    # PostgreSQL drops the column of the other tables alone.
+    Later(a, "alter table p drop n").end()
+    run(a, "begin", FINALIZE, "rollback", FINALIZE)
+    equal(rows(a, "table t order by id"), [(1, 1), (2, 2)])
+    equal(rows(a, "table p"), [])
+
+
+@claim
+def a_snapshot_keeps_its_partitions_beside_a_pending_detach():
+    count, begin = "select count(*) from p", "begin isolation level repeatable read"
+    a = two_partitions("create table c (id int references p)")
+    old = user(begin, "prepare q as " + count)
+    interrupt_detach(a, old)
+    new = user(begin, count)
+    run(a, "grant select on t to public")
+    equal([one(old, "execute q"), one(new, count)], [3, 1])
+    fails(old, "insert into c values (1)", errors.ForeignKeyViolation)
+    run(old, "rollback")
+    equal(one(new, count), 1)
+
+
+@claim
+def a_referenced_partition_does_not_become_pending():
+    a = two_partitions("create table c (id int references p)")
+    child = writer("begin", "insert into c values (1)")
+    detach = blocked(a, DETACH, child)
+    run(child, "commit")
+    equal(detach.end().pgcode, "23503")
+    equal(one(a, "select count(*) from p"), 3)
 
 
 @slow_claim

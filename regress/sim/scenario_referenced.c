@@ -29,6 +29,12 @@ shape(struct fleet_conf *f)
 }
 
 static void
+shape_newest(struct fleet_conf *f)
+{
+	f->level = 0;
+}
+
+static void
 setup(struct client *c)
 {
 	const char *const *end =
@@ -88,7 +94,7 @@ expect_none(struct client *c, const struct sim_pg_result *r)
 }
 
 static void
-work(struct client *c)
+work_with(struct client *c, const char *detach)
 {
 	struct sim_pg_result r;
 	uint64_t started;
@@ -102,11 +108,30 @@ work(struct client *c)
 		    c, "ALTER TABLE p ATTACH PARTITION p2 FOR VALUES IN (2)");
 		client_sleep(c, rng_exp(&c->rng, 1000000));
 		attempt(c, "DELETE FROM c WHERE k = 2");
-		attempt(c, "ALTER TABLE p DETACH PARTITION p2");
+		attempt(c, detach);
 	}
 	if (client_query(c, &r, &started, "%s", orphans) &&
 	    client_went_well(c, &r))
 		expect_none(c, &r);
+}
+
+static void
+work(struct client *c)
+{
+	work_with(c, "ALTER TABLE p DETACH PARTITION p2");
+}
+
+/* A reader prolongs the pending state. The next DETACH completes one that a
+ * fault has interrupted. */
+static void
+work_concurrently(struct client *c)
+{
+	if (c->index != 3) {
+		work_with(c, "ALTER TABLE p DETACH PARTITION p2 CONCURRENTLY");
+		return;
+	}
+	attempt(c, "BEGIN; SELECT FROM p; SELECT pg_sleep(0.5)");
+	attempt(c, "ROLLBACK");
 }
 
 static void
@@ -127,6 +152,19 @@ const struct scenario scenario_referenced = {
     .shape = shape,
     .setup = setup,
     .work = work,
+    .check = check,
+    .apart = true,
+};
+
+const struct scenario scenario_pending_detach = {
+    .name = "pending_detach",
+    .claim = "no child gets a parent in a partition whose detach is pending",
+    .clients = 8,
+    .faults_not = CHAOS_APART,
+    .think_us = 80000,
+    .shape = shape_newest,
+    .setup = setup,
+    .work = work_concurrently,
     .check = check,
     .apart = true,
 };

@@ -117,6 +117,7 @@ extern const struct scenario scenario_id_reuse_rules;
 extern const struct scenario scenario_pages;
 extern const struct scenario scenario_partitions;
 extern const struct scenario scenario_referenced;
+extern const struct scenario scenario_pending_detach;
 extern const struct scenario scenario_swap;
 extern const struct scenario scenario_swap_locked;
 extern const struct scenario scenario_swap_one;

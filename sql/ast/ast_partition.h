@@ -23,7 +23,7 @@ struct sql_for_values {
 struct sql_partition_of {
 	struct sql_name table;
 	struct sql_for_values values; /* not of DETACH or of an index */
-	bool concurrently;
+	bool concurrently, finalize;
 };
 
 #endif

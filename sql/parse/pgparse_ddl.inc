@@ -814,8 +814,7 @@ static const struct alter_name {
     {AT_NoForceRowSecurity, SQL_ALTER_NO_FORCE_ROW_SECURITY, NULL},
     {AT_AttachPartition, SQL_ALTER_ATTACH, NULL},
     {AT_DetachPartition, SQL_ALTER_DETACH, NULL},
-    {AT_DetachPartitionFinalize, SQL_ALTER_OTHER,
-	"DETACH PARTITION ... FINALIZE"},
+    {AT_DetachPartitionFinalize, SQL_ALTER_DETACH, NULL},
     {AT_AddIdentity, SQL_ALTER_ADD_IDENTITY, NULL},
     {AT_SetIdentity, SQL_ALTER_SET_IDENTITY, NULL},
     {AT_DropIdentity, SQL_ALTER_DROP_IDENTITY, NULL},
@@ -880,7 +879,7 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 		break;
 	case SQL_ALTER_ATTACH:
 	case SQL_ALTER_DETACH:
-		s->partition = partition_cmd(c, castNode(PartitionCmd, q->def));
+		s->partition = partition_cmd(c, q);
 		break;
 	case SQL_ALTER_INHERIT:
 	case SQL_ALTER_NO_INHERIT:

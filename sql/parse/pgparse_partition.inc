@@ -46,11 +46,13 @@ partition_of(struct conv *c, const RangeVar *table, const PartitionBoundSpec *q)
 }
 
 static struct sql_partition_of *
-partition_cmd(struct conv *c, const PartitionCmd *q)
+partition_cmd(struct conv *c, const AlterTableCmd *cmd)
 {
+	const PartitionCmd *q = castNode(PartitionCmd, cmd->def);
 	struct sql_partition_of *s = partition_of(c, q->name, q->bound);
 
 	s->concurrently = q->concurrent;
+	s->finalize = cmd->subtype == AT_DetachPartitionFinalize;
 	return s;
 }
 

@@ -1,6 +1,7 @@
 /* Finds the partition that has a referenced key. A unique key includes all
  * columns of the partition keys, so its values alone decide that. */
 #include "base/map.h"
+#include "base/mutate.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "expr/extension/extension.h"
@@ -169,6 +170,9 @@ is_hidden(
 {
 	const struct sql_env *env = k->routes->env;
 
+	/* Even for an older snapshot, or the detach could not be completed. */
+	if (sql_part_is_pending_below(k->routes->catalog, k->parent, t))
+		return !mutate("pending_parent_found");
 	for (; env && env->may_route && t && t->id != k->parent->id;
 	     t = sql_part_parent(env->catalog, t))
 		if (sql_part_is_detaching(a, env->catalog, t) &&

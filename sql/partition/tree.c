@@ -40,6 +40,23 @@ sql_part_is_detaching(
 	return after && !after->u.table.partitioning.parent;
 }
 
+bool
+sql_part_is_leaving(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	return t->partitioning.detach_pending || sql_part_is_detaching(a, c, t);
+}
+
+bool
+sql_part_is_pending_below(const struct cl_catalog *c,
+    const struct cl_table *root, const struct cl_table *t)
+{
+	for (; t && t->id != root->id; t = sql_part_parent(c, t))
+		if (t->partitioning.detach_pending)
+			return true;
+	return false;
+}
+
 const struct cl_table **
 sql_part_tables(struct arena *a, const struct cl_catalog *c,
     const struct cl_table *t, uint32_t *n)

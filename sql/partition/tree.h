@@ -112,7 +112,14 @@ uint64_t sql_part_hash(struct arena *a, const struct val *key, uint32_t n);
 /* The table that t is a partition of, or NULL. */
 const struct cl_table *sql_part_parent(
     const struct cl_catalog *c, const struct cl_table *t);
-/* Whether another transaction's DETACH CONCURRENTLY of t has begun. */
+/* Whether t has left `root`, or an ancestor below that has, by a DETACH
+ * CONCURRENTLY that is still pending. */
+bool sql_part_is_pending_below(const struct cl_catalog *c,
+    const struct cl_table *root, const struct cl_table *t);
+/* Whether t has that pending state, or sql_part_is_detaching. */
+bool sql_part_is_leaving(
+    struct arena *a, const struct cl_catalog *c, const struct cl_table *t);
+/* Whether another transaction holds t for a DETACH CONCURRENTLY. */
 bool sql_part_is_detaching(
     struct arena *a, const struct cl_catalog *c, const struct cl_table *t);
 /* Lists t and all partitions below it, each before its own partitions. */

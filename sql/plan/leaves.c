@@ -27,7 +27,7 @@ static bool
 is_hidden(const struct sql_exec *x, const struct cl_table *parent,
     const struct cl_table *t)
 {
-	return sql_part_is_detaching(x->arena, x->env->catalog, t) &&
+	return sql_part_is_leaving(x->arena, x->env->catalog, t) &&
 	       x->env->may_route &&
 	       x->env->may_route(x->env, x->arena, parent, t) != NULL;
 }

@@ -41,6 +41,22 @@ struct err *gw_partition_follow_icu(
 /* 42809 unless both tables are temporary or both are permanent. */
 struct err *gw_partition_check_temp(struct arena *a, const char *verb,
     const struct cl_table *parent, bool temporary);
+/* The partition of `parent` with this id; 42P01 if it has none. */
+struct err *gw_partition_find(struct gw_change *ch,
+    const struct cl_table *parent, uint32_t id, const struct cl_table **out);
+
+/* ---- partition_pending.c ---- */
+
+/* Whether this DETACH commits a pending state before it waits. */
+bool gw_detach_may_pend(struct gw_alter_run *x);
+/* Commits that state for *t, unless it has it already, and waits for the
+ * present users of x->t. Updates both tables. */
+struct err *gw_detach_pend(struct gw_alter_run *x, const struct cl_table **t);
+/* For FINALIZE: waits for the present users of *t, and updates both tables.
+ * 55000 if it is a partition of x->t without that state. */
+struct err *gw_detach_resume(struct gw_alter_run *x, const struct cl_table **t);
+/* 55000 if a pending detach forbids the sub-commands of x. */
+struct err *gw_detach_check_alter(struct gw_alter_run *x);
 
 /* ---- partition_overlap.c ---- */
 

@@ -354,6 +354,7 @@ gw_partition_alter(struct gw_alter_run *x)
 	uint32_t oid = cl_table_oid(x->t);
 	struct steps steps = {0};
 
+	TRY(gw_detach_check_alter(x));
 	for (uint32_t i = 0; parent && i < x->n_cmds; i++)
 		TRY(check_on_partition(x, parent, x->cmds[i]));
 	if (!x->t->partitioning.strategy)
@@ -363,6 +364,7 @@ gw_partition_alter(struct gw_alter_run *x)
 	TRY(gw_partition_lock(x->p, x->t));
 	TRY(gw_partition_refresh(x->p, oid, &x->t));
 	before = x->p->env.catalog;
+	TRY(gw_detach_check_alter(x));
 	for (uint32_t i = 0; i < x->n_cmds; i++)
 		TRY(check_on_parent(x, x->cmds[i]));
 	if (!x->stmt->only || drops_key_alone(x))

@@ -196,17 +196,18 @@ set_place(struct gw_change *ch, const struct cl_table *t, uint32_t parent,
 		if (i == 0) {
 			o.u.table.partitioning.parent = parent;
 			o.u.table.partitioning.bound = bound;
+			o.u.table.partitioning.detach_pending = false;
 		}
 		cl_ddl_replace(ch->ddl, &o);
 	}
 }
 
 static struct err *
-find_again(struct gw_edit *e, uint32_t id, const struct cl_table **out)
+find_again(struct gw_change *ch, uint32_t id, const struct cl_table **out)
 {
-	*out = cl_catalog_table(e->env.catalog, id);
+	*out = cl_catalog_table(ch->catalog, id);
 	return *out ? NULL
-		    : ERR(e->a, ERRCODE_UNDEFINED_TABLE,
+		    : ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
 			  "the table was truncated or dropped while the "
 			  "statement ran");
 }
@@ -219,7 +220,7 @@ attach(struct gw_edit *e)
 	struct sql_part_bound bound;
 	const struct cl_table *t;
 
-	TRY(find_again(e, x->table, &t));
+	TRY(find_again(e->ch, x->table, &t));
 	TRY(sql_part_load_level(
 	    e->a, &e->env, e->table, e->table, NULL, &level));
 	TRY(sql_part_bound_define(
@@ -404,17 +405,25 @@ struct detaching {
 	const struct cl_catalog *attached; /* the snapshot before the change */
 };
 
+struct err *
+gw_partition_find(struct gw_change *ch, const struct cl_table *parent,
+    uint32_t id, const struct cl_table **out)
+{
+	TRY(find_again(ch, id, out));
+	if ((*out)->partitioning.parent == cl_table_oid(parent))
+		return NULL;
+	return ERR(ch->arena, ERRCODE_UNDEFINED_TABLE,
+	    "relation \"%.*s\" is not a partition of relation \"%.*s\"",
+	    STR_FMT((*out)->name), STR_FMT(parent->name));
+}
+
 static struct err *
 find_detached(struct gw_edit *e, const struct cl_table **t)
 {
 	const struct detaching *d = e->arg;
 
-	TRY(find_again(e, d->table, t));
-	if (d->unlinked || (*t)->partitioning.parent == cl_table_oid(e->table))
-		return NULL;
-	return ERR(e->a, ERRCODE_UNDEFINED_TABLE,
-	    "relation \"%.*s\" is not a partition of relation \"%.*s\"",
-	    STR_FMT((*t)->name), STR_FMT(e->table->name));
+	return d->unlinked ? find_again(e->ch, d->table, t)
+			   : gw_partition_find(e->ch, e->table, d->table, t);
 }
 
 static struct err *
@@ -427,6 +436,7 @@ unlink_partition(struct gw_edit *e)
 	o = *cl_ddl_find(e->ch->ddl, CL_TABLE, t->id);
 	o.u.table.partitioning.parent = 0;
 	o.u.table.partitioning.bound = NULL;
+	o.u.table.partitioning.detach_pending = false;
 	e->cosmetic = true;
 	cl_ddl_replace(e->ch->ddl, &o);
 	return NULL;
@@ -472,9 +482,14 @@ gw_alter_detach(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	const struct cl_table *t, **all;
 	struct detaching d = {0};
+	bool pends = gw_detach_may_pend(x);
 	uint32_t n, *ids;
 
 	TRY(find_partition(x, cmd, &t));
+	if (cmd->partition->finalize)
+		TRY(gw_detach_resume(x, &t));
+	if (pends)
+		TRY(gw_detach_pend(x, &t));
 	d.table = t->id;
 	all = sql_part_tables(x->a, x->p->env.catalog, t, &n);
 	ids = NEW_N(x->a, uint32_t, n);
@@ -482,6 +497,10 @@ gw_alter_detach(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		ids[i] = all[i]->id;
 	TRY(gw_alter_atomic(x));
 	TRY(announce_detach(x, cmd, &d));
+	/* After the announcement, the change waits for no more snapshots. Those
+	 * that had the partition have ended. */
+	if (pends)
+		TRY(gw_pending_announce(&x->p->stmt, x->a));
 	TRY(gw_alter_edit(x, cmd, detach, &d));
 	if (!cl_id_is_temp(d.table))
 		TRY(gw_await_writes_of(&x->p->stmt, x->a, ids, n));

@@ -192,6 +192,7 @@ detach(struct gw_restore *r, struct cl_object *o)
 		return;
 	o->u.table.partitioning.parent = 0;
 	o->u.table.partitioning.bound = NULL;
+	o->u.table.partitioning.detach_pending = false;
 	gw_restore_report(r, true,
 	    "%s was a partition, and its copy is not attached",
 	    gw_restore_describe(r, o));

@@ -16,6 +16,7 @@
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
 #include "sql/define/computed.h"
+#include "sql/partition/tree.h"
 
 /* ---- which tables ---- */
 
@@ -46,7 +47,8 @@ add_tree(struct listing *l, const struct cl_table *t, bool only)
 	    only ? &t : cl_descendants(l->arena, l->catalog, t, &n);
 
 	for (uint32_t i = 0; i < n; i++) {
-		if (is_listed(out, all[i]->id))
+		if (is_listed(out, all[i]->id) ||
+		    sql_part_is_pending_below(l->catalog, t, all[i]))
 			continue;
 		out->tables = arena_more(l->arena, out->tables, out->n, &l->cap,
 		    sizeof(const struct cl_table *));

@@ -196,9 +196,9 @@ has_same_partitions(struct gw_portal *p, const struct cl_table *t)
 	for (uint32_t i = 0; i < is.n; i++)
 		if (was.tables[i]->id != is.tables[i]->id ||
 		    was.tables[i]->version != is.tables[i]->version ||
-		    sql_part_is_detaching(
+		    sql_part_is_leaving(
 			p->arena, p->env.catalog, was.tables[i]) !=
-			sql_part_is_detaching(p->arena, now, is.tables[i]) ||
+			sql_part_is_leaving(p->arena, now, is.tables[i]) ||
 		    meets_commit(p, is.tables[i]))
 			return false;
 	return true;
@@ -376,16 +376,22 @@ first_places(struct gw_portal *p, struct arena *a, const struct cl_table *t)
 }
 
 static void
-list_places(struct arena *a, struct places *all)
+list_places(struct gw_portal *p, struct arena *a, struct places *all)
 {
 	struct tree tree = tree_of(
 	    a, all->unlisted, cl_catalog_table(all->unlisted, all->root));
+	struct sql_env then = p->env;
 
+	then.catalog = all->unlisted;
 	all->items = NEW_N(a, struct place, tree.n);
 	all->committed = tree.n;
-	for (uint32_t i = 1; i < tree.n; i++)
-		all->items[all->n++] =
-		    place_of(a, tree.tables[i], tree.tables[i]);
+	for (uint32_t i = 1; i < tree.n; i++) {
+		const struct cl_table *t = tree.tables[i];
+
+		all->items[all->n] = place_of(a, t, t);
+		all->items[all->n++].hidden =
+		    gw_txn_hides_partition(&then, p->arena, tree.tables[0], t);
+	}
 	all->unlisted = NULL;
 }
 
@@ -444,7 +450,7 @@ check_repeatable(struct gw_portal *p, const struct cl_table *t)
 	if (first->unlisted && is_untouched(p, first->unlisted, t))
 		return NULL;
 	if (first->unlisted)
-		list_places(snap->arena, first);
+		list_places(p, snap->arena, first);
 	grown = committed_size(p, tree_of(p->arena, p->env.catalog, t)) >
 		first->committed;
 	for (uint32_t i = 0; i < first->n; i++)

@@ -1,5 +1,6 @@
 #include "gateway/session/txn/txn_route.h"
 
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "gateway/session/session_int.h"
@@ -37,18 +38,44 @@ predates_detach(const struct sql_env *env, struct arena *a, uint32_t id)
 	       h.passive;
 }
 
+/* A block's own catalog gives the same answer at each of its reads. The stamp
+ * of the partition's definition rises with any later change, such as GRANT. */
+static bool
+predates_mark(const struct sql_env *env, const struct cl_table *t)
+{
+	const struct gw_session *s = env->ex->arg;
+	const struct gw_portal *p = s->nesting.portal;
+	const struct gw_snapshot *snap =
+	    p && p->run->snapshot && p->run->snapshot->travels
+		? p->run->snapshot
+		: s->snapshot;
+	const struct cl_table *was;
+
+	if (!snap)
+		return false;
+	if (!snap->catalog)
+		return snap->kept.stamp <
+		       cl_find(env->catalog, CL_TABLE, t->id)->stamp;
+	was = cl_table_by_oid(snap->catalog, cl_table_oid(t));
+	return was && was->partitioning.parent &&
+	       !was->partitioning.detach_pending;
+}
+
 /* A table with a default partition, which will take the same rows, keeps the
- * partition until the DETACH ends. */
+ * partition until the DETACH ends. Such a DETACH sets no mark. */
 static struct err *
 check_detach(
     const struct sql_env *env, struct arena *a, const struct cl_table *t)
 {
-	const struct cl_table *parent = sql_part_parent(env->catalog, t), *rest;
+	const struct cl_table *parent, *rest = NULL;
+	bool marked = t->partitioning.detach_pending;
 
-	if (!sql_part_is_detaching(a, env->catalog, t) ||
-	    predates_detach(env, a, t->id))
+	if (!sql_part_is_leaving(a, env->catalog, t) ||
+	    (marked ? predates_mark(env, t) : predates_detach(env, a, t->id)))
 		return NULL;
-	TRY(find_default(env, a, parent, &rest));
+	parent = sql_part_parent(env->catalog, t);
+	if (!marked)
+		TRY(find_default(env, a, parent, &rest));
 	if (rest)
 		return NULL;
 	return err_detail(ERR(a, ERRCODE_CHECK_VIOLATION,
@@ -61,8 +88,6 @@ bool
 gw_txn_hides_partition(const struct sql_env *env, struct arena *a,
     const struct cl_table *root, const struct cl_table *t)
 {
-	if (!cl_pending_any(env->catalog))
-		return false;
 	for (; t && t->id != root->id; t = sql_part_parent(env->catalog, t))
 		if (check_detach(env, a, t))
 			return true;
@@ -120,8 +145,6 @@ gw_txn_may_route(const struct sql_env *env, struct arena *a,
 	const struct gw_session *s = env->ex->arg;
 	const struct gw_portal *p = s->nesting.portal;
 
-	if (!cl_pending_any(env->catalog) && !(p && p->run->before_wait))
-		return NULL;
 	for (const struct cl_table *t = leaf; t && t->id != root->id;
 	     t = sql_part_parent(env->catalog, t)) {
 		TRY(check_detach(env, a, t));

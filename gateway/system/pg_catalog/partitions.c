@@ -121,6 +121,8 @@ emit_inherits(struct gw_fill *f, const struct gw_pg_class *c)
 		gw_set_int(
 		    f, "inhparent", inherits ? c->table->parents[i] : parent);
 		gw_set_int(f, "inhseqno", i + 1);
+		gw_set_bool(f, "inhdetachpending",
+		    c->kind != 'i' && c->table->partitioning.detach_pending);
 		TRY(gw_emit(f));
 	}
 	return NULL;
@@ -214,6 +216,15 @@ in_tree(const struct gw_caller *call, uint32_t oid, struct gw_pg_class *c)
 		   gw_class_parent(call->catalog, c));
 }
 
+/* Returns 0 for a partition whose detach is pending. */
+static uint32_t
+attached_to(const struct gw_caller *call, const struct gw_pg_class *c)
+{
+	return c->table->partitioning.detach_pending
+		   ? 0
+		   : gw_class_parent(call->catalog, c);
+}
+
 static struct val
 class_value(uint32_t oid)
 {
@@ -228,7 +239,7 @@ BODY(partition_root)
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
 	for (uint32_t oid = (uint32_t)args[0].u.i; in_tree(&call, oid, &c);
-	     oid = gw_class_parent(call.catalog, &c))
+	     oid = attached_to(&call, &c))
 		ex_set_int(out, oid);
 	return NULL;
 }
@@ -242,7 +253,7 @@ SET_OPEN(partition_ancestors)
 	TRY(gw_caller_of(ctx, &call));
 	*state = gw_row_list_new(ctx->arena, 1);
 	for (uint32_t oid = (uint32_t)args[0].u.i; in_tree(&call, oid, &c);
-	     oid = gw_class_parent(call.catalog, &c))
+	     oid = attached_to(&call, &c))
 		gw_row_list_add(
 		    ctx->arena, *state, (struct val[]){class_value(oid)});
 	return NULL;
@@ -257,7 +268,7 @@ add_member(const struct ex_ctx *ctx, const struct gw_caller *call,
 	if (in_tree(call, oid, &c))
 		gw_row_list_add(ctx->arena, rows,
 		    (struct val[]){class_value(oid),
-			class_value(gw_class_parent(call->catalog, &c)),
+			class_value(attached_to(call, &c)),
 			val_bool(!c.table->partitioning.strategy),
 			val_int(EX_INT4, level)});
 }
@@ -279,8 +290,9 @@ SET_OPEN(partition_tree)
 		if (!in_tree(&call, (uint32_t)rows->values[i].u.i, &c))
 			continue;
 		while ((t = next_partition(call.catalog, &c, &at)))
-			add_member(ctx, &call, rows,
-			    part_of(call.catalog, &c, t), level + 1);
+			if (!t->partitioning.detach_pending)
+				add_member(ctx, &call, rows,
+				    part_of(call.catalog, &c, t), level + 1);
 	}
 	return NULL;
 }

@@ -374,6 +374,16 @@ check_row(struct sql_exec *x, struct sql_leaf *l, struct arena *a,
 	return NULL;
 }
 
+/* Precedes a row that is new to the partition. */
+static struct err *
+admit(struct sql_exec *x, struct sql_leaf *l)
+{
+	if (!l->admitted && x->env->may_route)
+		TRY(x->env->may_route(x->env, x->arena, l->root, l->table));
+	l->admitted = true;
+	return NULL;
+}
+
 struct err *
 sql_route_insert(struct sql_exec *x, const struct sql_change *ch,
     struct arena *a, struct sql_edit *e)
@@ -383,9 +393,7 @@ sql_route_insert(struct sql_exec *x, const struct sql_change *ch,
 	TRY(sql_fit_row(x, ch->table, a, NULL, e->next));
 	TRY(sql_check_domains(x, ch, NULL, e->next));
 	TRY(route(x, ch->table, e->next, &l));
-	if (!l->admitted && x->env->may_route)
-		TRY(x->env->may_route(x->env, x->arena, l->root, l->table));
-	l->admitted = true;
+	TRY(admit(x, l));
 	TRY(check_policies(x, ch, l, a, e, SQL_CHECK_INSERTED, false));
 	TRY(check_row(x, l, a, e, false));
 	e->key = e->next_key;
@@ -414,7 +422,7 @@ route_again(struct sql_exec *x, struct sql_leaf *from, const struct sql_edit *e,
 	if (e->upsert &&
 	    (failure ? err_is(failure, ERRCODE_CHECK_VIOLATION) : *to != from))
 		return upsert_moves(x->arena);
-	return failure;
+	return failure || *to == from ? failure : admit(x, *to);
 }
 
 /* A row that is changed through an inheritance parent stays in its table. */

@@ -211,9 +211,10 @@ check_not_replaced(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 
 static struct err *
 compare_parents(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *t, const struct str *keys, size_t n,
+    const struct sql_get_req *check, const struct str *keys, size_t n,
     const struct sql_row *rows, bool *found)
 {
+	const struct cl_table *t = check->table;
 	const struct sql_get_req what = {.table = t, .in_snapshot = true};
 	struct str *changed;
 	struct sql_row *old;
@@ -240,6 +241,8 @@ compare_parents(struct gw_overlay_source *os, struct arena *a,
 	for (size_t i = 0; i < k; i++) {
 		if (then[i] && !found[at[i]])
 			return gw_reads_changed(a);
+		if (!then[i] && check->lock.admits_newer)
+			continue;
 		if (found[at[i]] && !then[i] && t->index &&
 		    !gw_snapshot_has_index(os->src.stmt, t->index))
 			TRY(check_owner(os, a, t, changed[i]));
@@ -259,15 +262,15 @@ compare_parents(struct gw_overlay_source *os, struct arena *a,
 
 struct err *
 gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *t, const struct str *keys, size_t n,
+    const struct sql_get_req *check, const struct str *keys, size_t n,
     const struct sql_row *rows, bool *found)
 {
 	const struct gw_snapshot *snap = os->src.stmt->snapshot;
 
-	TRY(compare_parents(os, a, t, keys, n, rows, found));
+	TRY(compare_parents(os, a, check, keys, n, rows, found));
 	for (size_t i = 0; os->rules.reads && i < n; i++)
 		TRY((snap && snap->lasting ? gw_reads_key : gw_reads_row)(
-		    os->rules.reads, a, t, keys[i],
+		    os->rules.reads, a, check->table, keys[i],
 		    found[i] ? rows[i].stamp : 0));
 	return NULL;
 }

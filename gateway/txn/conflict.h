@@ -14,10 +14,10 @@ struct err *gw_conflict_trace(struct sql_source *s, struct arena *a,
 bool gw_conflict_unlocked(struct sql_source *s);
 /* Compares the parents that a foreign key check has looked up with the block's
  * snapshot, if it has one. Clears found[i] for a parent that was inserted
- * since, and returns 40001 for one that was deleted or got another unique
- * value. Adds the outcome to the read set. */
+ * since, unless the request admits it. Returns 40001 for one that was deleted
+ * or got another unique value. Adds the outcome to the read set. */
 struct err *gw_conflict_parents(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *t, const struct str *keys, size_t n,
+    const struct sql_get_req *check, const struct str *keys, size_t n,
     const struct sql_row *rows, bool *found);
 /* A constraint check has met a row of t with that stamp. Returns 40001 if the
  * transaction is serializable, and has queried the table without being able to

@@ -258,8 +258,8 @@ get_below(const struct getting *g)
 	else
 		TRY(get_unless_abandoned(g, rows, found));
 	if (g->what->lock.stays)
-		TRY(gw_conflict_parents(g->os, g->arena, g->what->table,
-		    g->keys, g->n, rows, found));
+		TRY(gw_conflict_parents(
+		    g->os, g->arena, g->what, g->keys, g->n, rows, found));
 	for (size_t i = 0; i < g->n; i++) {
 		if (found[i] && !g->what->lock.stays && !g->what->in_snapshot)
 			TRY(gw_conflict_unseen(

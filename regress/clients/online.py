@@ -567,6 +567,22 @@ def a_referenced_partition_does_not_become_pending():
     equal(one(a, "select count(*) from p"), 3)
 
 
+@claim
+def a_partitioned_parent_may_be_newer_than_the_snapshot():
+    for level in "repeatable read", "serializable":
+        a = two_partitions("create table c (id int references p, own int references t)")
+        b = user("begin isolation level " + level, "select 1")
+        run(a, "insert into p values (3)")
+        run(b, "savepoint s")
+        if level == "repeatable read":
+            fails(b, "insert into c values (null, 3)", errors.ForeignKeyViolation)
+        run(b, "rollback to s", "insert into c values (3)")
+        delete = blocked(a, "delete from p where id = 3", b)
+        run(b, "commit")
+        equal(delete.end().pgcode, "23503")
+        close_all()
+
+
 @slow_claim
 def detaching_ends_beside_writers_that_span_many_partitions():
     a = fresh("create table p (like t including all) partition by range (id)",

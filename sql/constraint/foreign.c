@@ -544,6 +544,7 @@ sql_foreign_parents(const struct sql_foreign *k, struct sql_source *src,
 	const struct sql_get_req what = {.fresh = true,
 	    .anywhere = true,
 	    .lock.stays = stays,
+	    .lock.admits_newer = k->routes != NULL,
 	    .lock.strength = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
 
 	return (k->routes ? get_in_partitions : get_in_table)(

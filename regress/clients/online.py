@@ -583,6 +583,17 @@ def a_partitioned_parent_may_be_newer_than_the_snapshot():
         close_all()
 
 
+@claim
+def an_index_is_refused_if_a_constant_call_in_it_fails():
+    a = fresh("truncate t", "create function f(x int) returns int immutable "
+              "language plpgsql as 'begin perform 1; return 1 / x; end'")
+    for index in "on t (id) where n = f(0)", "on t ((n + f(0)))":
+        fails(a, "create index " + index, errors.DivisionByZero)
+    run(a, "create index concurrently on t (id) where n = f(1)",
+        "create index on t ((case when false then f(0) else n end))",
+        "insert into t values (1, 1)")
+
+
 @slow_claim
 def detaching_ends_beside_writers_that_span_many_partitions():
     a = fresh("create table p (like t including all) partition by range (id)",

@@ -1,6 +1,8 @@
 #include "sql/define/computed.h"
 
+#include "expr/func.h"
 #include "expr/index.h"
+#include "expr/property.h"
 #include "sql/constraint/author.h"
 #include "sql/define/column_expr.h"
 
@@ -13,7 +15,7 @@ struct part {
 	struct str sql;
 	uint32_t input; /* the position of its column in cl_index.inputs */
 	uint32_t type;
-	struct expr *bound;
+	struct expr *plain, *bound; /* the second runs as the index's author */
 };
 
 /* The predicate comes first. */
@@ -51,7 +53,8 @@ add_part(struct arena *a, const struct cl_index *x, struct str tree,
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "definition of index \"%.*s\" is malformed",
 		    STR_FMT(x->name));
-	out->items[out->n++] = (struct part){sql, e->u.col, e->type, NULL};
+	out->items[out->n++] =
+	    (struct part){sql, e->u.col, e->type, NULL, NULL};
 	return NULL;
 }
 
@@ -149,11 +152,11 @@ bind_part(struct arena *a, const struct sql_env *env, const struct cl_table *t,
 	uint32_t author = sql_index_author(env, x);
 	struct ex_role_switch *entered = sql_author_enter(a, env->ex, author);
 	struct err *e = sql_generated_bind(
-	    a, sql_author_env(a, env, author), t, &column, &p->bound);
+	    a, sql_author_env(a, env, author), t, &column, &p->plain);
 
 	sql_author_leave(env->ex, entered);
 	if (!e)
-		p->bound = sql_authored(a, p->bound, t->n_columns, author);
+		p->bound = sql_authored(a, p->plain, t->n_columns, author);
 	return e;
 }
 
@@ -178,6 +181,66 @@ sql_computed_bind(struct arena *a, const struct sql_env *env,
 		}
 	}
 	return NULL;
+}
+
+/* ---- calls with constant arguments ---- */
+
+static bool
+varies_ev(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_COLUMN || e->node == EX_BOUND;
+}
+
+/* Whether a constant can keep a part of e from ever being evaluated. */
+static bool
+may_guard_ev(const struct expr *e, void *arg)
+{
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if ((e->node == EX_AND || e->node == EX_OR) &&
+		    !ex_any_node(e->args[i], varies_ev, arg))
+			return true;
+	return e->node == EX_CASE || e->node == EX_COALESCE;
+}
+
+struct trial {
+	struct ex_ctx ctx;
+	uint32_t author;
+	struct err *failure;
+};
+
+static bool
+call_fails_ev(const struct expr *e, void *arg)
+{
+	struct trial *x = arg;
+	struct arena *a = x->ctx.arena;
+	struct val ignored;
+
+	if (e->node == EX_CALL && e->u.func->stored &&
+	    !ex_any_node(e, varies_ev, NULL))
+		x->failure = ex_eval(&x->ctx,
+		    sql_authored(a, arena_dup(a, e, sizeof *e), 0, x->author),
+		    &ignored);
+	return x->failure != NULL;
+}
+
+struct err *
+sql_computed_try_constants(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_index *x)
+{
+	struct trial trial = {
+	    {.arena = a, .env = env->ex}, sql_index_author(env, x), NULL};
+	struct parts parts;
+
+	TRY(parts_of(a, x, &parts));
+	for (uint32_t i = 0; i < parts.n && !trial.failure; i++) {
+		struct part *p = &parts.items[i];
+
+		TRY(bind_part(a, env, t, x, p));
+		if (!ex_any_node(p->plain, may_guard_ev, NULL))
+			(void)ex_any_node(p->plain, call_fails_ev, &trial);
+	}
+	return trial.failure;
 }
 
 /* ---- evaluation ---- */

@@ -30,6 +30,12 @@ struct err *sql_computed_refuse(struct arena *a, const struct cl_index *keys);
 struct err *sql_computed_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, uint32_t column, struct expr **out);
 
+/* Runs the index's calls of stored functions that read no column, and returns
+ * the first error. May yield. */
+struct err *sql_computed_try_constants(struct arena *a,
+    const struct sql_env *env, const struct cl_table *t,
+    const struct cl_index *x);
+
 /* The computed indexes of a table, ready for evaluation. */
 struct sql_computed;
 /* *out is NULL if there are none. */

@@ -48,6 +48,34 @@ gw_computed_fill(struct arena *a, const struct sql_env *env,
 	return c ? gw_run_restricted_in(&own, t->owner, fill_ev, &f) : NULL;
 }
 
+struct trying {
+	struct arena *arena;
+	struct sql_env env;
+	const struct cl_table *table;
+	const struct cl_index *index;
+};
+
+static struct err *
+try_constants_ev(void *arg)
+{
+	const struct trying *x = arg;
+
+	return sql_computed_try_constants(
+	    x->arena, &x->env, x->table, x->index);
+}
+
+struct err *
+gw_computed_try(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_index *index)
+{
+	struct trying x = {a, *env, t, index};
+
+	return !sql_index_is_computed(index) || sql_session_is_for_11(a, env)
+		   ? NULL
+		   : gw_run_restricted_in(
+			 &x.env, t->owner, try_constants_ev, &x);
+}
+
 struct err *
 gw_index_rewrite(struct gw_portal *p, struct gw_rewrite *r)
 {

@@ -30,6 +30,10 @@ struct err *gw_exclusion_allowed(
 /* As sql_computed_fill, with the privileges of the table's owner. */
 struct err *gw_computed_fill(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_computed *c, struct val *row);
+/* The same for sql_computed_try_constants, above compatibility level 11. An
+ * empty table would otherwise accept an index that fails each INSERT. */
+struct err *gw_computed_try(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_index *index);
 
 /* ---- util_index.c ---- */
 

@@ -16,6 +16,7 @@
 #include "base/mutate.h"
 #include "cluster/row.h"
 #include "expr/table.h"
+#include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/kv/load_sort.h"
 #include "gateway/kv/source.h"
@@ -154,7 +155,8 @@ gw_copier_new(struct gw_task *task, const struct gw_rewrite *r,
 	reset_window(c);
 	TRY(gw_converter_new(r, a, env, c->target, &c->converter));
 	c->request = gw_converter_request(c->converter);
-	return NULL;
+	return r->added ? gw_computed_try(a, env, r->bound, r->added->index)
+			: NULL;
 }
 
 struct gw_converter *

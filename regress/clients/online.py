@@ -505,8 +505,8 @@ def an_interrupted_detach_stays_pending_until_finalize():
     b = writer("prepare q as select sum(n) from p", "execute q")
     reader = user("begin", "table p")
     interrupt_detach(a, reader)
-    equal(rows(b, "select inhrelid::regclass::text from pg_inherits where inhdetachpending"),
-          [("t",)])
+    equal(rows(b, "select inhrelid::regclass::text from pg_inherits "
+               "where inhdetachpending"), [("t",)])
     equal(rows(b, "select relid::text from pg_partition_tree('p')"), [("p",), ("u",)])
     equal(one(b, "select pg_partition_root('t')::text"), "t")
     equal(one(b, "execute q"), 10)

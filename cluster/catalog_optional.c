@@ -291,6 +291,8 @@ static const struct field fields[] = {
     [296] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.mock_secret), 0},
     [310] = {CL_TABLE, FLAG, IN_OBJECT(u.table.partitioning.detach_pending), 0},
     [320] = {CL_DATABASE, NUMBER, IN_OBJECT(u.database.kept_level), 0},
+    [321] = {COLUMN, TEXT, IN_COLUMN(layouts), 0},
+    [322] = {CHECK, FLAG, offsetof(struct cl_check, unfenced), 0},
 };
 
 /* By feature level: the first tag that needs it. */

@@ -324,6 +324,10 @@
 #define CL_FEATURE_TEMP_TYPE_USERS 12u
 /* A database lists the built-ins' names that its own objects keep. */
 #define CL_FEATURE_OVERRIDABLE_NAMES 12u
+/* cl_column.layouts: row types gain and lose fields without a rewrite. */
+#define CL_FEATURE_STORED_LAYOUTS 12u
+/* cl_check.unfenced. */
+#define CL_FEATURE_UNFENCED_CHECKS 12u
 /* A batch of notifications lists the channels of its sender's open commits. */
 #define CL_FEATURE_ANNOUNCED_CHANNELS 12u
 /* Row locks outlast a failed precondition, and a transaction ends only when the

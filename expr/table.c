@@ -9,6 +9,7 @@
 #include "expr/extension/extension.h"
 #include "expr/large.h"
 #include "expr/level.h"
+#include "expr/record/stored.h"
 #include "expr/scalar/tid.h"
 #include "expr/table_missing.h"
 
@@ -245,6 +246,8 @@ put_column(const struct cl_table *t, const struct cl_column *c, struct val v,
 		    "a value of user-defined type %s cannot be stored in open "
 		    "table \"%.*s\"",
 		    ex_type_format(body->arena, v.type, -1), STR_FMT(t->name));
+	if (c->layouts.len)
+		TRY(ex_records_store(body->arena, c->layouts, &v));
 	if (v.type == EX_TEXT || v.type == EX_BYTEA) {
 		*bytes = v.u.s;
 	} else {
@@ -473,6 +476,8 @@ read_column(
 		if (!type || !type->row_dec(r->a, rc->v, out))
 			return malformed(r->a, r->t);
 	}
+	if (col->layouts.len)
+		TRY(ex_records_load(r->a, col->layouts, out));
 	return r->stored ? NULL : present(r->a, r->t, col, out);
 }
 

@@ -25,6 +25,10 @@ static const struct cl_column named[] = {{.id = 1,
     .type = 19,
     .typmod = -1,
     .default_collation = true}};
+static const struct cl_column changed[] = {
+    {.id = 1, .name = STR("a"), .type = 23, .typmod = -1, .layouts = STR("l")}};
+static const struct cl_check unfenced[] = {
+    {STR("c"), {.text = STR("v"), .timezone = STR("Z")}, .unfenced = true}};
 static const struct cl_label labels[] = {
     {STR("x"), STR("\x01"), 0}, {STR("y"), STR("\x01\x80"), 0}};
 static const struct cl_check checks[] = {
@@ -102,6 +106,19 @@ static const struct sample {
     {{.kind = CL_EXTENSION, .u.extension = {0, 5, 7, STR("x"), 0}},
 	"01 05 07 0178"},
     /* Optional fields. */
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"),
+	     .n_columns = 1,
+	     .columns = changed,
+	     .next_column = 2}},
+	"81 00 00 00 0174 00 00 00 00 01 01 0161 17 00 00 00 00 00 02"
+	"c102 00 016c  00"},
+    {{.kind = CL_TYPE,
+	 .u.type = {0, 7, 10, STR("d"), CL_DOMAIN,
+	     .base = {.type = 23, .typmod = -1}, .n_checks = 1,
+	     .checks = unfenced}},
+	"81 07 0a 0164 06 00 00 17 00 00 00 00 00 00"
+	"01 0163 0176 00 015a 00 00 00 00  c202 00  00"},
     {{.kind = CL_EXTENSION, .u.extension = {0, 5, 7, STR("x"), 10}},
 	"81 05 07 0178  8a01 00 0a  00"},
     {{.kind = CL_SEQUENCE,
@@ -265,6 +282,12 @@ encoded(const struct cl_object *o)
 static uint32_t
 level_of(const struct cl_object *o)
 {
+	if (o->kind == CL_TABLE && o->u.table.n_columns &&
+	    o->u.table.columns->layouts.len)
+		return CL_FEATURE_STORED_LAYOUTS;
+	if (o->kind == CL_TYPE && o->u.type.n_checks &&
+	    o->u.type.checks->unfenced)
+		return CL_FEATURE_UNFENCED_CHECKS;
 	if ((o->kind == CL_SCHEMA && o->u.schema.unbound) ||
 	    (o->kind == CL_INDEX && o->u.index.precedes_pkey))
 		return CL_FEATURE_BOUND_DEFINITIONS;

@@ -128,7 +128,7 @@ ex_reader_new(struct arena *a, const struct cl_table *t, const uint32_t *ids,
 			continue;
 		}
 		if (!c || r->by_id[ids[i]].type || !ex_type(c->type) ||
-		    !map_missing(r, a, c, i))
+		    c->layouts.len || !map_missing(r, a, c, i))
 			return r;
 		r->wanted[r->n_wanted++] = r->by_id[ids[i]] = column_of(c, i);
 	}

@@ -47,9 +47,8 @@ BODY(set_field)
 	struct arena *a = ctx->arena;
 	uint32_t i = (uint32_t)args[1].u.i;
 	struct ex_user_type t;
-	struct val *fields;
+	struct val *fields, old;
 
-	UNUSED(n);
 	TRY(ex_user_type_get(a, out->type, &t));
 	if (ex_field_is_dropped(out->type, i)) {
 		*out = args[0];
@@ -60,13 +59,17 @@ BODY(set_field)
 	if (i >= t.shape.n || t.shape.fields[i].type != args[2].type)
 		return ERR(a, ERRCODE_DATATYPE_MISMATCH,
 		    "attribute %u has wrong type", i + 1);
-	fields = NEW_N(a, struct val, t.shape.n);
-	TRY(ex_record_spread(
-	    a, ex_record_present(a, args[0]), &t.shape, fields));
+	old = ex_record_present(a, args[0]);
+	n = t.shape.n;
+	fields = NEW_N(a, struct val, n);
+	/* Fields that are newer than the statement keep their values. */
+	if (!old.null && ex_record_open(old).n > n)
+		fields = ex_record_values(a, old, &n);
+	else
+		TRY(ex_record_spread(a, old, &t.shape, fields));
 	fields[i] = args[2];
 	TRY(ex_user_field_check(a, &t, i, fields[i]));
-	return ex_record_make_planned(
-	    a, out->type, NULL, fields, t.shape.n, out);
+	return ex_record_make_planned(a, out->type, NULL, fields, n, out);
 }
 
 /* Whether each field is NULL (or each is not); a NULL record has only NULLs. */

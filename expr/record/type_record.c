@@ -63,6 +63,18 @@ image_cmp(struct arena *a, struct val u, struct val v)
 	return str_cmp(buf_view(&x), buf_view(&y));
 }
 
+static bool
+has_value_from(struct arena *a, struct val record, uint32_t first)
+{
+	uint32_t n;
+	const struct val *fields =
+	    ex_record_values(a, ex_record_present(a, record), &n);
+
+	while (n > first && fields[n - 1].null)
+		n--;
+	return n > first;
+}
+
 /* The recursion is bounded by EX_NESTING_MAX. */
 static struct err *
 compare(struct arena *a, struct val x, struct val y, enum purpose why, int *out)
@@ -93,6 +105,12 @@ compare(struct arena *a, struct val x, struct val y, enum purpose why, int *out)
 	}
 	if (p.n == q.n)
 		return NULL;
+	/* A value may have fields that its type has gained since (layout.h). */
+	if (x.type == y.type && x.type != EX_RECORD) {
+		*out = p.n > q.n ? -has_value_from(a, x, q.n)
+				 : has_value_from(a, y, p.n);
+		return NULL;
+	}
 	return ERR(a, ERRCODE_DATATYPE_MISMATCH,
 	    "cannot compare record types with different numbers of columns");
 }

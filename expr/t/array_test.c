@@ -5,6 +5,7 @@
 #include "expr/array/syntax.h"
 #include "expr/expr_int.h"
 #include "expr/record/record.h"
+#include "expr/record/stored.h"
 #include "expr/t/calc.h"
 #include "expr/t/forms.h"
 #include "regress/lib/cu.h"
@@ -444,12 +445,52 @@ well_typed_calls_give_well_formed_values(void)
 	calc_fini();
 }
 
+static const char *
+converted(struct err *(*fn)(struct arena *, struct str, struct val *),
+    struct str layouts, const struct val *fields, uint32_t n)
+{
+	struct arena *a = calc_arena();
+	struct val v;
+
+	MUST(!ex_record_make(a, FORMS_PAIR, NULL, fields, n, &v));
+	MUST(!fn(a, layouts, &v));
+	return arena_cstr(a, forms_text(a, v));
+}
+
+/* The type loses field 1, has lost field 3 before, and gains field 4. */
+static void
+a_dropped_field_keeps_its_slot(void)
+{
+	const struct cl_column before[] = {
+	    {1, .type = EX_INT4}, {2, .type = EX_INT4}};
+	const struct cl_column after[] = {
+	    {2, .type = EX_INT4}, {4, .type = EX_INT4}};
+	const struct val v[] = {val_int(EX_INT4, 1), val_int(EX_INT4, 2),
+	    val_null(EX_TEXT), val_int(EX_INT4, 4), val_int(EX_INT4, 5)};
+	const struct str layouts = ex_layouts_change(calc_arena(), STR_NONE,
+	    FORMS_PAIR, &(struct cl_table){.columns = before, .n_columns = 2},
+	    &(struct cl_table){.columns = after, .n_columns = 2}, NULL, 0);
+
+	CHECK(!strcmp(hex(layouts), "87808080020204011701021700031901041700"));
+	CHECK(!strcmp(converted(ex_records_load, layouts, v, 2), "(2,)"));
+	CHECK(!strcmp(converted(ex_records_load, layouts, v, 5), "(2,4,5)"));
+	CHECK(!strcmp(converted(ex_records_store, layouts, v, 2), "(,1,,2)"));
+	CHECK(!strcmp(converted(ex_records_store, layouts, v, 1), "(,1)"));
+	CHECK(ex_layouts_drop(STR_NONE, layouts));
+	CHECK(!ex_layouts_drop(layouts, layouts));
+	for (size_t n = 0; n < layouts.len; n++)
+		CHECK(!strcmp(
+		    converted(ex_records_load, str_of(layouts.p, n), v, 2),
+		    "(1,2)"));
+	calc_fini();
+}
+
 #define CASE(fn)                                                               \
 	{                                                                      \
 #fn, fn                                                        \
 	}
 CU_MAIN("array", CASE(stored_forms_have_their_vectors),
-    CASE(binary_forms_are_postgresqls),
+    CASE(a_dropped_field_keeps_its_slot), CASE(binary_forms_are_postgresqls),
     CASE(bad_binary_forms_get_postgresqls_errors),
     CASE(keys_sort_as_values_do_and_all_forms_agree),
     CASE(storage_needs_no_catalog),

@@ -3,9 +3,11 @@
 #include "base/mutate.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
+#include "expr/record/stored.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/affected.h"
+#include "gateway/schema/ddl_grant.h"
 #include "gateway/worker/worker.h"
 #include "sql/partition/tree.h"
 
@@ -50,6 +52,22 @@ has_locked_parent(const struct gw_stmt *s, const struct cl_table *t)
 	return t->partitioning.strategy && gw_pending_has_locked(s, t->id);
 }
 
+/* Rows that are written with the old layouts also suit the new ones. */
+static bool
+changes_only_layouts(const struct gw_change *ch, const struct cl_object *o)
+{
+	const struct cl_object *old = cl_find(ch->base, CL_TABLE, o->id);
+	struct cl_object was, is = *o;
+
+	if (!old || o->deleted || !ex_table_has_layouts(&o->u.table) ||
+	    gw_same_object(ch->own, old, o))
+		return false;
+	was = *old;
+	was.u.table = *ex_table_unconverted(ch->own, &was.u.table);
+	is.u.table = *ex_table_unconverted(ch->own, &is.u.table);
+	return gw_same_object(ch->own, &was, &is);
+}
+
 /* The nodes learn of a passive change only when it is published. So it must not
  * alter how or where rows are written. */
 static void
@@ -57,16 +75,15 @@ mark_passive(const struct gw_change *ch, struct gw_claims *claims)
 {
 	enum gw_ddl_manner manner = manner_of(ch->stmt);
 
-	if (ch->apart ||
-	    (manner != GW_DDL_PASSIVE && manner != GW_DDL_UNLOCKED))
-		return;
-	for (uint32_t i = 0; i < claims->n; i++) {
+	for (uint32_t i = 0; !ch->apart && i < claims->n; i++) {
 		const struct cl_object *o = claims->items[i].after;
 		const struct cl_table *old =
 		    cl_catalog_table(ch->stored, o->id);
 
 		claims->items[i].passive =
 		    o->kind == CL_TABLE && old && !o->deleted &&
+		    (manner == GW_DDL_PASSIVE || manner == GW_DDL_UNLOCKED ||
+			changes_only_layouts(ch, o)) &&
 		    o->u.table.version == old->version &&
 		    o->u.table.placement == old->placement &&
 		    o->u.table.goes_to == old->goes_to &&

@@ -149,12 +149,14 @@ gw_layout_fit_params(struct gw_portal *p)
 }
 
 /* A routine binds its statements to the present fields, also after another
- * session has changed them. */
+ * session has changed them. A dump shows those of its snapshot. */
 struct err *
 gw_layout_fit_row(const struct gw_portal *p, struct arena *a, struct val **vals)
 {
 	const struct ex_refit r = {.from = gw_plan_layout(p->plan),
-	    .to = gw_txn_catalog(p->session),
+	    .to = p->run->dumping && p->run->definitions
+		      ? p->run->definitions
+		      : gw_txn_catalog(p->session),
 	    .exempt = p->session->nesting.routine ? NULL : reads_ev,
 	    .arg = p};
 

@@ -642,7 +642,8 @@ own_next(
 	TRY(backward ? gw_portal_backward(p, vals)
 		     : gw_portal_forward(p, row, vals));
 	if (!*vals || p->run->raw_rows ||
-	    !(p->run->follows_fields || p->session->nesting.routine))
+	    !(p->run->follows_fields || p->run->dumping ||
+		p->session->nesting.routine))
 		return NULL;
 	return gw_layout_fit_row(p, row, vals);
 }

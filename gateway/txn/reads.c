@@ -1,4 +1,5 @@
 #include "expr/inverted/request.h"
+#include "expr/record/stored.h"
 #include "gateway/txn/reads_int.h"
 #include "gateway/txn/reads_schema.h"
 
@@ -677,6 +678,9 @@ look_at_range(struct looking *l, struct arena *a, const struct gw_read_range *r)
 	if (r->filter.len)
 		TRY(ex_decode(a, r->filter, &filter));
 	what.filter = filter;
+	/* The filter may be older than a change of a row type. */
+	if (ex_needs_conversion(filter, what.table, r->columns, r->n_columns))
+		what.table = ex_table_unconverted(a, what.table);
 	/* The filter may have failed on a row that is no candidate, if the node
 	 * did not use the index. */
 	if (r->inverted && filter && !r->failed)

@@ -46,7 +46,7 @@ HARMLESS = (
     "alter table item alter b set default 'c'; comment on table item is 'second'",
     "alter view names rename to labels; alter function twice rename to double",
     "alter type mood rename value 'sad' to 'blue'; alter type mood rename to temper",
-    "alter type pair rename attribute n to o",
+    "alter type pair rename attribute n to o; alter type pair add attribute p int",
     "alter domain price rename to amount",
     "alter table log detach partition old;"
     " alter table log attach partition new for values from (10) to (20)",
@@ -64,7 +64,7 @@ DESTRUCTIVE = (
     "drop table new; create table new (id int)",
     "drop table new; create view new as select 5 id",
     "truncate line",
-    "alter type pair add attribute o int",
+    "alter type pair drop attribute n",
     "alter table new alter id type text using 'n' || id",
     "alter table new drop id; alter table new add id int",
     "alter table bare add id int default 1",

@@ -460,4 +460,17 @@ def the_load_of_a_dead_gateway_goes():
     equal(counts("orphaned"), {OLD + 1})
 
 
+@claim
+def a_load_stores_records_whose_type_has_lost_a_field():
+    cur = session()
+    cur.execute("create type size as (w int, h int)")
+    create("sized", ", s size default '(1,2)'")
+    cur.execute("alter type size drop attribute w")
+    cur.execute("begin")
+    check(loads_directly(cur, "sized"))
+    cur.execute("commit")
+    equal(outcome(cur, "select s::text, count(*) from sized group by s"),
+          [("(2)", OLD + ROWS)])
+
+
 main(before)

@@ -4,6 +4,8 @@
 
 #include "cluster/scan_hints.h"
 #include "cluster/skip.h"
+#include "expr/record/layout.h"
+#include "expr/record/stored.h"
 #include "sql/bind/match.h"
 #include "sql/plan/append.h"
 #include "sql/plan/condition.h"
@@ -152,6 +154,14 @@ test_key_first(const struct sql_scan_spec *s, struct expr **es, uint32_t n)
 	}
 }
 
+/* Nodes evaluate expressions on records as the rows store them. */
+static bool
+needs_conversion(const struct sql_scan_spec *s, const struct expr *local)
+{
+	return ex_needs_conversion(
+	    local, s->req.table, s->req.columns, s->req.n_columns);
+}
+
 /* The conditions that the access leaves over: the source tests those that can
  * travel, unless it is asked for single keys. */
 static void
@@ -179,8 +189,9 @@ set_filters(struct sql_scan_spec *s, struct sql_conj *mine, uint32_t n)
 			e = ex_lenient(x->arena, e);
 		travels = !s->access.points && !x->env->no_pushdown &&
 			  sql_nodes_can_test(x, sql_with_zone(x, e));
-		if (travels)
-			push[n_push++] = localise(&l, e);
+		push[n_push] = travels ? localise(&l, e) : NULL;
+		travels = travels && !needs_conversion(s, push[n_push]);
+		n_push += travels;
 		if (!travels || e != all[i])
 			keep[n_keep++] = all[i];
 	}
@@ -512,6 +523,26 @@ deduct_sending(struct sql_node_estimate *e)
 	e->total = fmax(e->startup, e->total - e->rows * SQL_COST_ROW_SENT);
 }
 
+static bool
+program_needs_conversion(const struct sql_scan_spec *s,
+    const struct ex_program *p, const struct sql_rel *joined)
+{
+	uint32_t n = 0;
+	const struct expr **all =
+	    ex_table_has_layouts(s->req.table)
+		? ex_program_exprs(s->node.x->arena, p, &n)
+		: NULL;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (needs_conversion(s, all[i]))
+			return true;
+	for (uint32_t i = 0; joined && i < joined->n_used; i++)
+		if (ex_may_hold_records(joined->cols[joined->used[i]].type) &&
+		    ex_table_has_layouts(joined->table))
+			return true;
+	return false;
+}
+
 bool
 sql_scan_run(struct sql_plan_node *scan, const struct ex_program *base,
     const struct sql_rel *joined)
@@ -526,7 +557,8 @@ sql_scan_run(struct sql_plan_node *scan, const struct ex_program *base,
 	    sql_scan_gathers_search(s))
 		return false;
 	p = ex_program_rewrite(scan->x->arena, base, localise_in_program, &l);
-	if (l.missing || !ex_program_can_travel(scan->x->arena, p))
+	if (l.missing || !ex_program_can_travel(scan->x->arena, p) ||
+	    program_needs_conversion(s, p, joined))
 		return false;
 	if (!s->req.program)
 		deduct_sending(&scan->estimate);

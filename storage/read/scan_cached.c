@@ -10,6 +10,7 @@
 #include "expr/pushdown/batch.h"
 #include "expr/pushdown/groups.h"
 #include "expr/pushdown/vector.h"
+#include "expr/record/stored.h"
 #include "storage/engine/kv.h"
 #include "storage/read/scan_segments.h"
 #include "storage/read/scan_series.h"
@@ -46,8 +47,8 @@ decode_column(struct walk *w, struct arena *a, const struct cl_column *c)
 {
 	const struct st_segment *g = w->cache.segment;
 	struct arena *scratch = w->scan->row;
-	const struct ex_reader *reader =
-	    ex_reader_new(scratch, w->scan->table, &c->id, 1, NULL);
+	const struct ex_reader *reader = ex_reader_new(scratch,
+	    ex_table_unconverted(scratch, w->scan->table), &c->id, 1, NULL);
 	struct val *vals = NEW_N(scratch, struct val, g->n);
 	bool has_bytes = val_has_bytes(c->type);
 

@@ -7,6 +7,7 @@
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "cluster/shard_walk.h"
+#include "expr/record/stored.h"
 #include "storage/raft/lost_rows.h"
 #include "storage/read/scan_int.h"
 
@@ -66,8 +67,8 @@ st_scan_join_open(struct st_scan *s, const struct cl_catalog *c)
 	}
 	out->table = t;
 	out->by_slot = !t->ordered && !s->table->ordered;
-	out->reader =
-	    ex_reader_new(s->arena, t, j->columns, j->n_columns, types);
+	out->reader = ex_reader_new(s->arena, ex_table_unconverted(s->arena, t),
+	    j->columns, j->n_columns, types);
 	out->cond = j->cond ? ex_filter_new(s->arena, j->cond) : NULL;
 	out->width = s->wanted.n + j->n_columns;
 	s->join = out;

@@ -1,6 +1,7 @@
 /* Checks what a scan request asks for, and prepares it for many rows. */
 #include "cluster/scan_hints.h"
 #include "expr/pushdown/sides.h"
+#include "expr/record/stored.h"
 #include "expr/series/layout.h"
 #include "storage/read/scan_entry.h"
 #include "storage/read/scan_series.h"
@@ -224,7 +225,8 @@ prepare_decoding(struct st_scan *s, uint32_t width)
 	s->env = env;
 	s->width = width;
 	s->vals = NEW_N(s->arena, struct val, width + 1);
-	s->reader = ex_reader_new(s->arena, s->table, w->ids, w->n, w->types);
+	s->reader = ex_reader_new(s->arena,
+	    ex_table_unconverted(s->arena, s->table), w->ids, w->n, w->types);
 	s->check_types = s->table->open;
 	for (uint32_t i = 0; i < w->n; i++)
 		s->check_types |=

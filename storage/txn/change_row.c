@@ -14,6 +14,7 @@
 #include "expr/index.h"
 #include "expr/pushdown/change.h"
 #include "expr/pushdown/sandboxed.h"
+#include "expr/record/stored.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/demand.h"
 #include "storage/raft/lease.h"
@@ -160,7 +161,9 @@ has_index_keys(const struct evaluation *v)
 		if (x->state == CL_INDEX_FAILED ||
 		    !changes_index(v->change, t, x))
 			continue;
-		if (x->entries || ex_index_open(a, t, x, &open) ||
+		/* Keys are made from converted records. */
+		if (x->entries || ex_table_has_layouts(t) ||
+		    ex_index_open(a, t, x, &open) ||
 		    ex_index_check_row(a, open, v->to.vals, v->pk))
 			return false;
 	}
@@ -207,8 +210,9 @@ compute_row(void *arg)
 {
 	struct evaluation *v = arg;
 
-	v->result =
-	    ex_change_run(v->ctx, v->change, v->table, v->pk, v->old, &v->to);
+	v->result = ex_change_run(v->ctx, v->change,
+	    ex_table_unconverted(v->ctx->arena, v->table), v->pk, v->old,
+	    &v->to);
 	if (v->result == EX_CHANGE_WRITES &&
 	    (v->to.returned.len > ST_REPLY_MAX || is_costly_to_index(v) ||
 		changes_entry_tables(v) ||

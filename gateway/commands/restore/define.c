@@ -78,6 +78,7 @@ define_column(struct gw_restore *r, struct arena *a, struct cl_column *c)
 	/* Only a row that is copied as it is stored may lack the column. */
 	if (!r->input || c->flags & CL_COL_DROPPED || !gw_restore_keeps(r, c))
 		c->missing = STR_NONE;
+	c->layouts = STR_NONE; /* no record is copied as it is stored */
 	c->type = gw_restore_type(r, c->type);
 	define_collation(r, &c->collation);
 	c->domain = gw_restore_type(r, c->domain);

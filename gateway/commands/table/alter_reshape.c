@@ -1,10 +1,15 @@
 /* Stored records list their fields by position. When a row type gains or loses
- * a field, every table that stores its values is rewritten. */
+ * a field, a table that stores its values gets new layouts (alter_layouts.h),
+ * or is rewritten if those do not suffice. */
+#include "base/map.h"
 #include "cluster/definition.h"
+#include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "expr/func.h"
 #include "expr/record/record.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
+#include "gateway/commands/table/alter_layouts.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/stale_index.h"
@@ -139,7 +144,8 @@ note_column(
 	    d->object->id, d->object->u.table.columns[d->index].id};
 }
 
-/* Whether a planned rewrite binds the index or statistics object again. */
+/* Whether the index or statistics object reads a stored column. A rewrite then
+ * binds it again, unless its keys stay the same. */
 static bool
 is_rebound(const struct gw_reshaping *r, const struct cl_catalog *c,
     const struct cl_object *o)
@@ -203,6 +209,31 @@ find_columns(struct gw_change *ch, const struct sql_env *env,
 	return NULL;
 }
 
+/* Leaves in `r` only the columns of the tables that need a rewrite. */
+static void
+spare_tables(const struct gw_field_change *x, const struct gw_stale *stale,
+    struct gw_reshaping *r)
+{
+	struct map *rewritten = map_new(x->ch->own);
+	uint32_t kept = 0;
+
+	for (struct stored *s = r->columns; s < r->columns + r->n_columns;
+	     s++) {
+		const struct cl_table *t =
+		    cl_catalog_table(x->ch->catalog, s->table);
+
+		if (cl_ids_have(stale->tables, stale->n, cl_table_oid(t)) ||
+		    !gw_layouts_suffice(x, t, cl_table_column_id(t, s->column)))
+			map_put(rewritten, MAP_KEY(&s->table), r);
+	}
+	for (struct stored *s = r->columns; s < r->columns + r->n_columns; s++)
+		if (map_get(rewritten, MAP_KEY(&s->table)))
+			r->columns[kept++] = *s;
+		else
+			gw_layouts_update(x, s->table, s->column);
+	r->n_columns = kept;
+}
+
 struct err *
 gw_reshape_plan(struct gw_change *ch, const struct sql_env *env,
     const struct cl_object *o, const struct cl_table *after,
@@ -235,8 +266,10 @@ gw_reshape_plan(struct gw_change *ch, const struct sql_env *env,
 		position += i < n_old && sql_column_visible(&old[i]);
 	}
 	TRY(find_columns(ch, env, o, stale, r));
-	if (r->n_columns)
-		*out = r;
+	if (!r->n_columns)
+		return NULL;
+	spare_tables(&(struct gw_field_change){ch, env, o, after}, stale, r);
+	*out = r;
 	return NULL;
 }
 

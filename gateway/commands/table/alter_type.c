@@ -266,9 +266,14 @@ retype_in_place(struct gw_edit *e)
 	}
 	for (uint32_t i = 0; i < all->n; i++) {
 		const struct cl_column *to = &all->items[i].to;
+		struct cl_column *c =
+		    &e->columns[cl_table_column_id(e->table, to->id) -
+				e->columns];
+		const struct str layouts = c->layouts;
 
-		e->columns[cl_table_column_id(e->table, to->id) - e->columns] =
-		    *to;
+		/* They can change without a new version. */
+		*c = *to;
+		c->layouts = layouts;
 		retype_indexes(e, to);
 	}
 	TRY(sql_definitions_retype(

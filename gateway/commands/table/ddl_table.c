@@ -59,6 +59,7 @@ table_columns(
 	for (uint32_t i = 0; i < def->n_columns; i++) {
 		cols[hidden + i] = def->columns[i];
 		cols[hidden + i].id = hidden + i + 1;
+		cols[hidden + i].layouts = STR_NONE;
 	}
 	t->columns = cols;
 	t->n_columns = def->n_columns + hidden;

@@ -167,7 +167,8 @@ same_column(const struct cl_column *x, const struct cl_column *y)
 {
 	return x->id == y->id && str_eq(x->name, y->name) &&
 	       x->type == y->type && x->typmod == y->typmod &&
-	       x->flags == y->flags && str_eq(x->default_sql, y->default_sql);
+	       x->flags == y->flags && str_eq(x->default_sql, y->default_sql) &&
+	       str_eq(x->layouts, y->layouts);
 }
 
 /* Another transaction may have altered the table since the statement was bound.
@@ -678,9 +679,13 @@ gw_rewrite_create(
 		return NULL;
 	}
 	TRY(gw_renumber_check(ch, t, "rewrite"));
-	/* Every copied row has a value for every column. */
-	for (uint32_t i = 0; i < t->n_columns; i++)
+	/* Every copied row has a value for every column and field. A load goes
+	 * on to write rows by the old definition. */
+	for (uint32_t i = 0; i < t->n_columns; i++) {
 		columns[i].missing = STR_NONE;
+		if (!r->loads)
+			columns[i].layouts = STR_NONE;
+	}
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	TRY(place_copy(ch, t));
 	/* Uncommitted changes are in the copy, where no slot can tell them from

@@ -2,6 +2,7 @@
  * session can bind or compute, and the errors for duplicates. */
 #include "expr/index.h"
 #include "expr/record/layout.h"
+#include "expr/record/stored.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/routine/maintenance.h"
@@ -132,7 +133,9 @@ gw_converter_encode(const struct gw_converter *c, struct buf *out)
 		if (sql_index_is_computed(x) || x->exclusion)
 			return false;
 	}
-	return !c->core.adds_hidden_key && ex_conversion_encode(out, &c->def);
+	/* The nodes do not know uncommitted layouts. */
+	return !ex_table_has_layouts(c->core.from) &&
+	       !c->core.adds_hidden_key && ex_conversion_encode(out, &c->def);
 }
 
 /* ---- errors ---- */

@@ -1,5 +1,6 @@
 #include "gateway/session/txn/dump_check.h"
 
+#include "expr/record/stored.h"
 #include "gateway/schema/ddl_grant.h"
 #include "sql/access/need.h"
 
@@ -35,7 +36,9 @@ keeps_columns(const struct sql_need *n, const struct cl_table *was,
 		then = cl_table_column(was, now->name);
 		if (then && then->id != id)
 			return false;
-		if (!is->open && (!then || then->type != now->type))
+		if (!is->open &&
+		    (!then || then->type != now->type ||
+			ex_layouts_drop(then->layouts, now->layouts)))
 			return false;
 	}
 	return true;

@@ -5,6 +5,9 @@
 #include "cluster/roles.h"
 #include "cluster/row.h"
 #include "expr/fold.h"
+#include "expr/property.h"
+#include "expr/record/layout.h"
+#include "expr/record/stored.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_versions.h"
@@ -302,6 +305,22 @@ place_column(struct expr *e, void *arg, struct expr **out)
 	return NULL;
 }
 
+static bool
+is_record_ev(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return ex_may_hold_records(e->type);
+}
+
+/* The tables below t have layouts of their own. */
+static bool
+may_need_conversion(const struct cl_table *t, const struct expr *e)
+{
+	return (ex_table_has_layouts(t) || t->partitioning.strategy ||
+		   t->was_inherited) &&
+	       ex_any_node(e, is_record_ev, NULL);
+}
+
 /* Stops at the first term that a node cannot test, because that term may guard
  * the later ones against errors. The binder bounds the depth. */
 static void
@@ -309,7 +328,7 @@ add_terms(struct arena *a, struct admitted *rows, struct expr *e)
 {
 	struct expr *both = sql_both(a, rows->filter, e);
 
-	if (ex_can_travel(both))
+	if (ex_can_travel(both) && !may_need_conversion(rows->table, e))
 		rows->filter = both;
 	else if (e->node != EX_AND)
 		rows->partial = true;

@@ -7,6 +7,7 @@
 #include "expr/large.h"
 #include "expr/pushdown/change.h"
 #include "expr/record/layout.h"
+#include "expr/record/stored.h"
 #include "expr/table.h"
 #include "sql/access/usage.h"
 #include "sql/bind/check.h"
@@ -200,6 +201,20 @@ count_change(const struct sending *s, const struct sql_row_change *c)
 				: CL_N_UPDATED);
 }
 
+static bool
+needs_conversion(const struct ex_change *c, const struct cl_table *t)
+{
+	bool needs = ex_needs_conversion(c->where, t, NULL, t->n_columns);
+
+	for (uint32_t i = 0; i < c->n_sets; i++)
+		needs |=
+		    ex_needs_conversion(c->sets[i].e, t, NULL, t->n_columns);
+	for (uint32_t i = 0; i < c->n_checks; i++)
+		needs |=
+		    ex_needs_conversion(c->checks[i], t, NULL, t->n_columns);
+	return needs;
+}
+
 /* An error in describing the change is left for the usual path to report, if it
  * finds a row. */
 static struct err *
@@ -211,6 +226,7 @@ send_change(struct sending *s, uint64_t *done, bool *handled)
 
 	buf_init(&program, x->arena);
 	if (!stands_alone(s) || describe(s) ||
+	    needs_conversion(&s->change, c.table) ||
 	    s->change.inserted.len > ex_large_target(c.table) ||
 	    !ex_change_encode(&program, &s->change))
 		return NULL;

@@ -1,7 +1,9 @@
 /* CREATE DOMAIN and ALTER DOMAIN.
  *
  * A new constraint takes effect for all writers before the stored values are
- * validated, and is removed again if one of them violates it. */
+ * validated, and is removed again if one of them violates it. A NOT VALID check
+ * leaves that *fence* to its validation. */
+#include "base/mutate.h"
 #include "expr/array/array.h"
 #include "expr/range/range.h"
 #include "expr/record/record.h"
@@ -178,6 +180,7 @@ struct edit {
 	struct cl_check check; /* the one that is added, or only its name */
 	struct str new_name;   /* of a check, or of NOT NULL */
 	bool not_valid;
+	bool fences;      /* VALIDATE only stops the earlier writers */
 	bool of_not_null; /* RENAME CONSTRAINT */
 };
 
@@ -199,7 +202,9 @@ edit_check(struct arena *a, struct cl_type *t, const struct edit *x)
 		TRY(name_free(a, t, x->new_name));
 		check.name = x->new_name;
 	}
-	check.validated |= x->action == SQL_DOMAIN_VALIDATE;
+	check.unfenced &= !x->fences;
+	check.validated |=
+	    x->action == SQL_DOMAIN_VALIDATE && !x->fences && !check.unfenced;
 	gw_checks_remove(a, &t->checks, &t->n_checks, x->check.name);
 	if (x->action != SQL_DOMAIN_DROP_CONSTRAINT)
 		gw_checks_put(a, &t->checks, &t->n_checks, &check);
@@ -243,9 +248,10 @@ change(struct gw_stmt *s, struct arena *a, uint32_t id, struct edit x)
 	const struct gw_type_change c = {.id = id,
 	    .edit = edit_domain,
 	    .arg = &x,
-	    .not_valid = x.not_valid,
-	    .tables = x.action == SQL_DOMAIN_SET_NOT_NULL ||
-		      x.action == SQL_DOMAIN_ADD_CONSTRAINT};
+	    .not_valid = x.not_valid || x.fences,
+	    .tables =
+		x.action == SQL_DOMAIN_SET_NOT_NULL || x.fences ||
+		(x.action == SQL_DOMAIN_ADD_CONSTRAINT && !x.check.unfenced)};
 
 	return gw_ddl_alter_type(s, a, &c);
 }
@@ -476,8 +482,13 @@ static struct err *
 validate_check(
     struct gw_portal *p, const struct cl_type *t, const struct cl_check *check)
 {
-	const struct edit x = {.action = SQL_DOMAIN_VALIDATE, .check = *check};
+	struct edit x = {.action = SQL_DOMAIN_VALIDATE,
+	    .check = *check,
+	    .fences = check->unfenced};
 
+	if (x.fences && !mutate("domain_check_unfenced"))
+		TRY(change(&p->stmt, p->arena, t->id, x));
+	x.fences = false;
 	TRY(validate(p, t, check));
 	return change(&p->stmt, p->arena, t->id, x);
 }
@@ -491,6 +502,10 @@ add_check(struct gw_portal *p, const struct cl_type *t,
 	struct err *e;
 
 	TRY(define_check(p, t, c, &x.check));
+	/* A program of 0.5.0 does not expect VALIDATE to wait instead. */
+	x.check.unfenced = c->not_valid &&
+			   gw_has_level(&p->stmt, CL_FEATURE_UNFENCED_CHECKS) &&
+			   !sql_written_for(p->arena, &p->env, SQL_RELEASE_11);
 	TRY(change(&p->stmt, p->arena, t->id, x));
 	e = c->not_valid ? NULL : validate_check(p, t, &x.check);
 	x.action = SQL_DOMAIN_DROP_CONSTRAINT;

@@ -87,6 +87,14 @@ manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n, bool alone)
 	return manner;
 }
 
+static bool
+constrains_domain(const struct sql_alter_type *at)
+{
+	return at->action == SQL_DOMAIN_ADD_CONSTRAINT ||
+	       at->action == SQL_DOMAIN_SET_NOT_NULL ||
+	       at->action == SQL_DOMAIN_VALIDATE;
+}
+
 enum gw_ddl_manner
 gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone)
 {
@@ -97,6 +105,9 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone)
 		return GW_DDL_UNLOCKED;
 	case SQL_STMT_CREATE_TRIGGER:
 		return GW_DDL_SHARED;
+	case SQL_STMT_ALTER_TYPE:
+		return constrains_domain(stmt->u.alter_type) ? GW_DDL_SHARED
+							     : GW_DDL_EXCLUSIVE;
 	case SQL_STMT_COMMENT:
 	case SQL_STMT_STATISTICS:
 		return GW_DDL_PASSIVE;

@@ -19,7 +19,8 @@ SCHEMA = """
     create domain amount as int; create table stock (id int primary key, a amount);
     insert into stock values (1, 1)"""
 # The column, and how its type gains and loses a field.
-KINDS = (("s", "alter type size add attribute d int", "alter type size drop attribute w"),
+KINDS = (("s", "alter type size add attribute d int",
+          "alter type size drop attribute w"),
          ("p", "alter table part add d int", "alter table part drop w"))
 NOT_VALID = "alter domain amount add constraint positive check (value > 0) not valid"
 VALIDATE = "alter domain amount validate constraint positive"
@@ -53,7 +54,8 @@ def fields_change_beside_open_writers():
     for (c, add, drop), level in itertools.product(
             KINDS, ("read committed", "repeatable read", "serializable")):
         owner, user, _ = sessions()
-        user(f"begin isolation level {level}; update crate set {c} = (7, 8) where id = 1;"
+        user(f"begin isolation level {level}",
+             f"update crate set {c} = (7, 8) where id = 1",
              f"select count(*) from crate where ({c}).h = -2")
         owner(add, drop)
         user(f"update crate set {c}.d = 9 where id = 2", "commit")
@@ -71,7 +73,8 @@ def an_open_change_of_fields_stops_no_user():
         owner(end)
         user("commit")
         equal(user(f"select {c}::text from crate where id < 3 order by id"),
-              [("(8,)",), ("(-2,9)",)] if end == "commit" else [("(7,8)",), ("(2,-2)",)])
+              [("(8,)",), ("(-2,9)",)] if end == "commit"
+              else [("(7,8)",), ("(2,-2)",)])
 
 
 @claim
@@ -142,7 +145,8 @@ def copies_and_slots_have_the_present_fields():
     owner, *users = sessions()
     owner("select pg_create_logical_replication_slot('s', 'test_decoding')",
           "alter type size drop attribute w, add attribute d int",
-          "update crate set s.d = 1 where id = 1", "update crate set n = 1 where id = 2")
+          "update crate set s.d = 1 where id = 1",
+          "update crate set n = 1 where id = 2")
     changes = owner.one("select string_agg(data, ' ')"
                         " from pg_logical_slot_get_changes('s', null, null)")
     equal(re.findall(r"s\[\S*size\]:'(.*?)'", changes), ["(-1,1)", "(-2,)"])

@@ -336,6 +336,8 @@
 /* Gateways report which locked rows are written, and nodes serve CL_LOCK_AWAIT.
  */
 #define CL_FEATURE_ROW_HOLDERS 12u
+/* Nodes list their waits by kind, and a table lock request can step back. */
+#define CL_FEATURE_WAIT_GRAPH 12u
 /* Workers know GW_MAY_REACH and users_get.since, and every rewrite sets its
  * generation. Nodes know lock.if_alone and lock.snapshot, and load the entries
  * of locked rows. A commit leaves the version of a row that it has only locked.

@@ -150,13 +150,16 @@ cl_intent_unpack(uint64_t packed)
 #define CL_ROWS_AFTER_WAIT 4u
 
 enum cl_lock_state {
-	CL_LOCKS_OK = 0,        /* renewed, and the wanted lock is granted */
-	CL_LOCKS_WAITING = 1,   /* renewed; the wanted lock is not granted */
-	CL_LOCKS_DEADLOCK = 2,  /* renewed; the requester is the victim */
-	CL_LOCKS_RESEND = 3,    /* not renewed: send the complete list */
-	CL_LOCKS_LOST = 4,      /* the lease has expired */
-	CL_LOCKS_FULL = 5,      /* renewed; the lock table is at its limit */
-	CL_LOCKS_RECOVERING = 6 /* renewed; other holders may still report */
+	CL_LOCKS_OK = 0,         /* renewed, and the wanted lock is granted */
+	CL_LOCKS_WAITING = 1,    /* renewed; the wanted lock is not granted */
+	CL_LOCKS_DEADLOCK = 2,   /* renewed; the requester is the victim */
+	CL_LOCKS_RESEND = 3,     /* not renewed: send the complete list */
+	CL_LOCKS_LOST = 4,       /* the lease has expired */
+	CL_LOCKS_FULL = 5,       /* renewed; the lock table is at its limit */
+	CL_LOCKS_RECOVERING = 6, /* renewed; other holders may still report */
+	/* Renewed. The requester ends a cycle if it removes the barriers of
+	   this request. */
+	CL_LOCKS_STEP_BACK = 7
 };
 
 enum cl_table_step {

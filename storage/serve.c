@@ -762,6 +762,24 @@ serve_barriers(struct st_request *r, void *msg)
 }
 
 static struct err *
+serve_wait_list(struct st_request *r, void *msg)
+{
+	struct cl_wait_list out;
+
+	st_wait_list_serve(r->node, r->arena, msg, &out);
+	st_reply(r, CL_MSG_WAIT_LIST, &out);
+	return NULL;
+}
+
+static struct err *
+serve_waits_end(struct st_request *r, void *msg)
+{
+	st_waits_end(r->node, msg);
+	st_reply(r, CL_MSG_WAIT_LIST, &(struct cl_wait_list){.next = 0});
+	return NULL;
+}
+
+static struct err *
 serve_lock_list(struct st_request *r, void *msg)
 {
 	struct cl_lock_list out;
@@ -986,6 +1004,8 @@ static const struct {
     {CL_MSG_ROW_LOCKS_GET, st_row_locks_serve},
     {CL_MSG_ROW_LOCKS_OFFER, st_row_locks_offer_serve},
     {CL_MSG_WAITS_GET, serve_waits},
+    {CL_MSG_WAIT_LIST_GET, serve_wait_list},
+    {CL_MSG_WAITS_END, serve_waits_end},
     {CL_MSG_OBJECTS_LOCK, serve_objects_lock},
     {CL_MSG_TABLE_LOCK, serve_table_lock},
     {CL_MSG_BARRIERS_GET, serve_barriers},

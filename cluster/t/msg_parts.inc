@@ -389,7 +389,7 @@ static const struct cl_lock lock_msg = {.session = {"0123456789abcdef", 16},
 static const struct cl_unlock unlock_msg = {
     .session = {"0123456789abcdef", 16}, .age = 2, .savepoint = 3};
 static const struct cl_waits_get waits_get_msg = {{"0123456789abcdef", 16}, 0};
-static const struct cl_waits waits_msg = {{"0123456789abcdef", 16}, 3, 0};
+static const struct cl_waits waits_msg = {{"0123456789abcdef", 16}, 3, 0, 0, 0};
 
 static struct cl_txn_info txn_infos[] = {{.txn_placement = 4,
     .txn_slot = 5,

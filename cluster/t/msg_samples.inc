@@ -481,6 +481,20 @@ static const struct sample {
 	"10 30313233343536373839616263646566 0300000000000000"},
     {CL_MSG_WAITS, &(const struct cl_waits){.age = 3, .of_transaction = 1},
 	"00 0300000000000000 0100000000000000"},
+    {CL_MSG_WAITS, &(const struct cl_waits){.request = 4, .behind = 5},
+	"00 0000000000000000 0000000000000000 0400000000000000 "
+	"0500000000000000"},
+    {CL_MSG_WAIT_LIST_GET, &(const struct cl_wait_list_get){2}, "02000000"},
+    {CL_MSG_WAIT_LIST,
+	&(const struct cl_wait_list){.next = 8,
+	    .waits = &(struct cl_wait){1, 2, 3, 4, 5, 6, 7},
+	    .n_waits = 1},
+	"08000000 01 0100000000000000 0200000000000000 0300000000000000 04 "
+	"0500000000000000 0600000000000000 0700000000000000"},
+    {CL_MSG_WAITS_END,
+	&(const struct cl_waits_end){
+	    .ends = &(struct cl_wait_end){1, 2}, .n_ends = 1},
+	"01 01000000 0200000000000000"},
     {CL_MSG_TXN_OPEN, &txn_open_msg, "01000000 0200 03000000 0e00000000000000"},
     {CL_MSG_TXN_OPENED, &txn_opened_msg,
 	"00 03000000 0700000000000000 0b00000000000000 0c000000 0d000000 "

@@ -360,7 +360,7 @@ exchange(struct gw_object_locks *l, struct arena *a)
 		lose(l);
 		return;
 	}
-	if (in->state == CL_LOCKS_RESEND || in->state > CL_LOCKS_RECOVERING) {
+	if (in->state == CL_LOCKS_RESEND || in->state > CL_LOCKS_STEP_BACK) {
 		l->challenge = in->challenge;
 		if (!m.base && l->challenge == m.challenge)
 			pause_for_retry(l);
@@ -447,6 +447,14 @@ gw_deadlock_error(struct arena *a)
 	    "Retry the transaction.");
 }
 
+struct err *
+gw_step_back_error(struct arena *a)
+{
+	return ERR(a, ERRCODE_OBJECT_IN_USE,
+	    "the lock request is in the way of a transaction that it waits "
+	    "for");
+}
+
 static struct err *
 too_many(struct arena *a, const char *detail)
 {
@@ -519,6 +527,8 @@ gw_objects_acquire(struct gw_stmt *s, struct arena *a,
 	*granted = l->outcome == CL_LOCKS_OK;
 	if (l->outcome == CL_LOCKS_DEADLOCK)
 		return gw_deadlock_error(a);
+	if (l->outcome == CL_LOCKS_STEP_BACK)
+		return gw_step_back_error(a);
 	if (l->outcome == CL_LOCKS_FULL)
 		return too_many(a, "The lock manager holds too many locks.");
 	return *granted || (r->nowait && l->outcome == CL_LOCKS_WAITING)

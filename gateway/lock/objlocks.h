@@ -66,5 +66,7 @@ void gw_objects_statement_end(struct gw_object_locks *l, uint32_t depth);
 uint64_t gw_lock_timeout_at(const struct gw_stmt *s);
 struct err *gw_lock_timeout_error(struct arena *a);
 struct err *gw_deadlock_error(struct arena *a);
+/* For CL_LOCKS_STEP_BACK. It is 55006, which only tablelock.c sees. */
+struct err *gw_step_back_error(struct arena *a);
 
 #endif

@@ -68,7 +68,7 @@ step_round(struct step *st, struct arena *a)
 	struct gw_call *calls = NEW_N(a, struct gw_call, st->n);
 	uint64_t now = now_us(st->stmt), until;
 	uint32_t waiting = 0;
-	bool victim = false;
+	struct err *cycle = NULL;
 	struct cond wake;
 
 	st->msg.wait_us = st->until_us > now ? st->until_us - now : 1;
@@ -90,7 +90,7 @@ step_round(struct step *st, struct arena *a)
 		const struct cl_objects_locked *in;
 
 		if (calls[i].state == GW_CALL_NEW ||
-		    gw_call_wait(&calls[i], victim ? 0 : until) != GW_OK ||
+		    gw_call_wait(&calls[i], cycle ? 0 : until) != GW_OK ||
 		    calls[i].reply_kind != CL_MSG_OBJECTS_LOCKED) {
 			/* A node that hangs has passed no locks on. */
 			st->dropped |=
@@ -99,7 +99,10 @@ step_round(struct step *st, struct arena *a)
 			continue;
 		}
 		in = calls[i].reply;
-		victim = victim || in->state == CL_LOCKS_DEADLOCK;
+		if (in->state == CL_LOCKS_DEADLOCK)
+			cycle = gw_deadlock_error(st->arena);
+		else if (in->state == CL_LOCKS_STEP_BACK && !cycle)
+			cycle = gw_step_back_error(st->arena);
 		st->granted += in->state == CL_LOCKS_OK;
 		if (in->state == CL_LOCKS_WAITING)
 			st->members[waiting++] = st->members[i];
@@ -108,7 +111,7 @@ step_round(struct step *st, struct arena *a)
 	st->repeats = true;
 	gw_stmt_progress(st->stmt);
 	TRY(gw_stmt_check(st->stmt, st->arena));
-	return victim ? gw_deadlock_error(st->arena) : NULL;
+	return cycle;
 }
 
 /* Repeats the step until all nodes have completed it, or until st->until_us. */
@@ -493,32 +496,65 @@ has_lock(const struct gw_stmt *s, struct arena *a, uint32_t id,
 		   gw_view_bars_locks(w->view, w, id));
 }
 
+/* With CL_AWAIT_WRITERS the request only waits, and stops no statement. */
+static struct err *
+request_lock(struct locking *k, bool barrier, enum cl_table_step step)
+{
+	struct gw_stmt *s = k->stmt;
+	struct gw_object_request r = {.lock = {.kind = CL_LOCK_ON_TABLE,
+					  .mode = (uint8_t)k->mode,
+					  .id = k->oid},
+	    .for_transaction = true,
+	    .nowait = k->nowait,
+	    .timeout_at_us = k->timeout_at_us,
+	    .savepoint = gw_rowlocks_savepoint_now(s->locks)};
+	uint64_t begun_us = now_us(s);
+	bool granted;
+
+	if (barrier)
+		TRY(set_barriers(k, step));
+	gw_rowlocks_use_objects(s->locks, gw_objects_of(s));
+	TRY(gw_objects_acquire(s, k->arena, &r, &granted));
+	if (!granted)
+		return not_obtained(k);
+	return barrier && step == CL_BLOCK_WRITERS
+		   ? bar_started_nodes(k, begun_us)
+		   : NULL;
+}
+
+/* The request steps back if a statement that waits at its barriers is in a
+ * cycle with it. It sets them again only after the present holders have ended,
+ * or the same cycle could form at once. */
+static struct err *
+request_with_barriers(struct locking *k)
+{
+	struct gw_rowlocks *locks = k->stmt->locks;
+
+	for (enum cl_table_step step = CL_BLOCK_WRITERS;;) {
+		uint32_t before = gw_rowlocks_savepoint(locks);
+		struct err *e = request_lock(k, true, step);
+
+		if (e ? !err_is(e, ERRCODE_OBJECT_IN_USE)
+		      : step == CL_BLOCK_WRITERS)
+			return e;
+		gw_rowlocks_back(locks, before);
+		step = e ? CL_AWAIT_WRITERS : CL_BLOCK_WRITERS;
+	}
+}
+
 static struct err *
 lock(struct locking *k)
 {
 	struct gw_stmt *s = k->stmt;
 	struct gw_rowlocks *locks = gw_rowlocks_of(s);
-	uint64_t begun_us = now_us(s);
-	bool barrier = k->has_rows && k->mode >= CL_SHARE, granted;
-	struct gw_object_request r = {.lock = {.kind = CL_LOCK_ON_TABLE,
-					  .mode = (uint8_t)k->mode,
-					  .id = k->oid},
-	    .for_transaction = true,
-	    .nowait = k->nowait};
+	bool barrier = k->has_rows && k->mode >= CL_SHARE;
 
 	if (cl_id_is_temp(k->id) || !locks ||
 	    has_lock(s, k->arena, k->id, k->mode))
 		return NULL;
-	k->timeout_at_us = r.timeout_at_us = gw_lock_timeout_at(s);
-	r.savepoint = gw_rowlocks_savepoint_now(locks);
-	if (barrier)
-		TRY(set_barriers(k, CL_BLOCK_WRITERS));
-	gw_rowlocks_use_objects(locks, gw_objects_of(s));
-	TRY(gw_objects_acquire(s, k->arena, &r, &granted));
-	if (!granted)
-		return not_obtained(k);
-	if (barrier)
-		TRY(bar_started_nodes(k, begun_us));
+	k->timeout_at_us = gw_lock_timeout_at(s);
+	TRY(barrier ? request_with_barriers(k)
+		    : request_lock(k, false, CL_BLOCK_WRITERS));
 	gw_rowlocks_have_table(locks, k->id, k->mode, barrier);
 	return barrier && k->mode == CL_ACCESS_EXCLUSIVE
 		   ? set_barriers(k, CL_BLOCK_READERS)

@@ -80,10 +80,11 @@ struct gw_uses {
 	 * may pass; or 0. */
 	uint64_t stopped_at, admitted_at;
 	uint32_t kept_out_by; /* the owner of that gate if it lasts, or 0 */
-	/* Renewals of that gate in a row whose owner waits for the session. */
+	/* Renewals of that gate in a row that name the session as a victim. */
 	unsigned cycles_seen;
 	bool passes_lasting; /* for the rest of the statement */
-	const struct cl_lock_info *wait;
+	const struct cl_lock_info *waits;
+	uint32_t n_waits;
 	uint64_t waits_since_us;
 };
 
@@ -755,7 +756,7 @@ gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
 	struct err *e = NULL;
 
 	gw_lock_wait_begin(&logged, s);
-	gw_uses_show_wait(u, &wait);
+	gw_uses_show_waits(u, &wait, 1);
 	while (!e && (g = gate_before(u, oid, to))) {
 		bool passes = g->lasting && !(to & GW_TO_WRITE_VIEW);
 
@@ -772,7 +773,7 @@ gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
 			u->passes_lasting = u->timed_out = true;
 	}
 	u->stopped_at = u->kept_out_by = u->cycles_seen = 0;
-	gw_uses_show_wait(u, NULL);
+	gw_uses_show_waits(u, NULL, 0);
 	gw_lock_wait_end(&logged, !e);
 	return gw_lock_wait_explain(&logged, e);
 }
@@ -894,12 +895,14 @@ gw_uses_serve(
 }
 
 void
-gw_uses_show_wait(struct gw_uses *u, const struct cl_lock_info *wait)
+gw_uses_show_waits(
+    struct gw_uses *u, const struct cl_lock_info *waits, uint32_t n)
 {
-	u->wait = wait;
+	u->waits = waits;
+	u->n_waits = n;
 	u->waits_since_us = world_mono_us(u->worker->world);
-	u->ops->wait_type = wait ? "Lock" : NULL;
-	u->ops->wait_event = wait ? "relation" : NULL;
+	u->ops->wait_type = n ? "Lock" : NULL;
+	u->ops->wait_event = n ? "relation" : NULL;
 }
 
 struct page {
@@ -956,8 +959,9 @@ gw_uses_serve_list(
 	{
 		const struct gw_uses *u = LIST_ENTRY(at, struct gw_uses, link);
 
-		if (u->wait && u->wait->blockers.len)
-			add_lock(&p, u, *u->wait);
+		for (uint32_t i = 0; i < u->n_waits; i++)
+			if (u->waits[i].blockers.len)
+				add_lock(&p, u, u->waits[i]);
 		if (!m->only_waits)
 			add_uses(&p, u);
 	}

@@ -8,10 +8,11 @@
 #include "gateway/lock/use_bits.h"
 #include "gateway/worker/stmt.h"
 
-/* The wait of GW_TO_WRITE_VIEW has a mode of its own in lists of locks, by
- * which the waits-for graph tells it from the waits that a gate's owner can
- * end. */
-#define GW_VIEW_WAIT_MODE CL_ROW_SHARE_MODE
+/* In a worker's list of locks, the mode of a wait tells its enum cl_wait_kind.
+ * Any other mode means CL_WAIT_GATE. */
+#define GW_USER_WAIT_MODE   CL_SCHEMA_CHANGE
+#define GW_CHANGE_WAIT_MODE CL_ACCESS_EXCLUSIVE /* CL_FEATURE_WAIT_GRAPH */
+#define GW_VIEW_WAIT_MODE   CL_ROW_SHARE_MODE
 
 /* Those of one session. */
 struct gw_uses;
@@ -96,14 +97,15 @@ bool gw_gates_keep(const struct gw_uses *u, uint32_t oid, unsigned to);
 bool gw_gates_show_lock(const struct gw_stmt *s, const struct cl_table *t);
 /* Waits until gw_gates_stop is false. Fails with 55P03 or 57014, but passes a
  * lasting gate instead of timing out there. GW_TO_WRITE_VIEW does time out, and
- * gets 40P01 if the gate's owner waits for it. */
+ * gets 40P01 as the victim of a cycle. */
 struct err *gw_gates_await(struct gw_uses *u, struct gw_stmt *s,
     struct arena *a, uint32_t oid, unsigned to);
 
 /* ---- for other sessions ---- */
 
-/* Shows the session's wait in lists of locks, until a call with NULL. */
-void gw_uses_show_wait(struct gw_uses *u, const struct cl_lock_info *wait);
+/* Shows the session's waits in lists of locks, until a call with none. */
+void gw_uses_show_waits(
+    struct gw_uses *u, const struct cl_lock_info *waits, uint32_t n);
 /* These answer the letters, and do not yield. */
 void gw_uses_serve(
     struct gw_worker *w, const struct cl_users_get *m, struct buf *answer);

@@ -6,7 +6,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/relay/relay.h"
-#include "gateway/schema/wait_graph.h"
+#include "gateway/schema/cycles.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/renewal.h"
 #include "gateway/worker/view.h"
@@ -150,15 +150,13 @@ renew_gate(void *arg, struct arena *a)
 	struct gw_gate *g = arg;
 	struct gw_worker *w = g->worker;
 	uint64_t next_us = world_mono_us(w->world) + CL_GATE_RENEW_US;
-	struct str admitted = STR_NONE;
+	struct gw_cycles cycles = {.pid = g->letter.pid};
 	struct cl_users_get m;
 
 	if (g->owner && g->owner->wait_type && !w->stopping)
-		admitted =
-		    pids_of(a, gw_wait_graph_search(gw_wait_graph_fetch(w, a),
-				   g->letter.pid, GW_BLOCKERS));
+		gw_cycles_resolve(w, a, &cycles);
 	m = g->letter.step == GW_GATE_KEEP ? lasting_letter(g, a) : g->letter;
-	m.admitted = admitted;
+	m.admitted = cycles.stopped ? pids_of(a, cycles.stopped) : STR_NONE;
 	(void)send_letter(
 	    w, a, g->witness, &m, world_mono_us(w->world) + CL_GATE_RENEW_US);
 	if (m.step == GW_GATE_OPEN)
@@ -294,8 +292,10 @@ struct round {
 	struct map *present, *overtaken;
 	struct cl_user *users; /* that remain */
 	uint32_t n, cap;
-	struct buf admitted, blockers;
-	struct cl_lock_info shown;
+	struct buf admitted;
+	/* Its waits of CL_WAIT_USER, and those of CL_WAIT_CHANGE. */
+	struct buf blockers[2];
+	struct cl_lock_info shown[2];
 	uint64_t begun_us, search_us;
 	uint64_t cycle_us; /* since when the searches find one; or 0 */
 };
@@ -320,17 +320,37 @@ put_user(struct round *r, struct map *users, const struct cl_user *u)
 	map_put(users, MAP_KEY(&u->pid), arena_dup(r->arena, u, sizeof *u));
 }
 
+static bool
+may_overtake(const struct round *r, const struct cl_user *u)
+{
+	return u->stake <= r->w->what->overtakes &&
+	       !mutate("waiting_user_awaited");
+}
+
+/* Behind a gate, a cycle may run through this attempt's own locks, and so it
+ * only ends the attempt. */
+static enum cl_wait_kind
+kind_of_wait(const struct round *r, const struct cl_user *u)
+{
+	return r->letter.gate || may_overtake(r, u) ? CL_WAIT_CHANGE
+						    : CL_WAIT_USER;
+}
+
 static void
 take_user(struct round *r, const struct cl_user *u)
 {
+	struct buf *shown =
+	    &r->blockers[kind_of_wait(r, u) == CL_WAIT_CHANGE &&
+			 gw_has_level(r->w->stmt, CL_FEATURE_WAIT_GRAPH)];
+
 	if (is_among(r->overtaken, u) ||
 	    (r->present && !is_among(r->present, u)))
 		return;
 	r->users = arena_more(r->arena, r->users, r->n, &r->cap, sizeof *u);
 	r->users[r->n++] = *u;
-	if (r->blockers.len < BLOCKERS_BYTES)
-		buf_be32(&r->blockers, r->w->witness ? 0 : u->pid);
-	r->shown.id = u->oid;
+	if (shown->len < BLOCKERS_BYTES)
+		buf_be32(shown, r->w->witness ? 0 : u->pid);
+	r->shown[0].id = r->shown[1].id = u->oid;
 }
 
 /* An answer that did not fit the relay's reply counts as one unknown user. */
@@ -338,7 +358,7 @@ static void
 take_answers(struct round *r, struct arena *a, const struct cl_relay_sent *sent)
 {
 	r->n = 0;
-	r->blockers.len = 0;
+	r->blockers[0].len = r->blockers[1].len = 0;
 	for (uint32_t i = 0; i < sent->n_answers; i++) {
 		const struct cl_users *in;
 		void *msg;
@@ -352,7 +372,8 @@ take_answers(struct round *r, struct arena *a, const struct cl_relay_sent *sent)
 		for (uint32_t k = 0; k < in->n_users; k++)
 			take_user(r, &in->users[k]);
 	}
-	r->shown.blockers = buf_view(&r->blockers);
+	for (int i = 0; i < 2; i++)
+		r->shown[i].blockers = buf_view(&r->blockers[i]);
 	if (r->present || r->letter.gate)
 		return;
 	r->present = map_new(r->arena);
@@ -360,48 +381,46 @@ take_answers(struct round *r, struct arena *a, const struct cl_relay_sent *sent)
 		put_user(r, r->present, &r->users[i]);
 }
 
-/* Resolves the cycles through this wait. Returns false for a deadlock. */
+/* Resolves the cycles through this wait. Returns whether it is a victim. */
 static bool
 resolve_cycles(struct round *r, struct arena *a)
 {
-	const struct gw_wait_graph *g =
-	    gw_wait_graph_fetch(r->w->stmt->worker, a);
-	uint32_t pid = r->letter.pid;
-	const struct map *waiters = gw_wait_graph_search(g, pid, GW_WAITERS);
-	const struct map *lower =
-	    gw_wait_graph_search(g, pid, GW_LOWER_WAITERS);
-	struct map *blockers = gw_wait_graph_search(g, pid, GW_BLOCKERS);
-	bool resolved = true;
+	struct cl_wait *own = NEW_N(a, struct cl_wait, r->n + 1);
+	struct gw_cycles c = {.pid = r->letter.pid, .own = own, .n_own = r->n};
+	bool fails = false;
 
+	for (uint32_t i = 0; i < r->n; i++)
+		own[i] = (struct cl_wait){.waiter = c.pid,
+		    .age = r->w->stmt->ops->age,
+		    .kind = (uint8_t)kind_of_wait(r, &r->users[i]),
+		    .blocker = r->users[i].pid};
+	gw_cycles_resolve(r->w->stmt->worker, a, &c);
 	for (uint32_t i = 0; i < r->n; i++) {
 		const struct cl_user *u = &r->users[i];
 
 		/* Its next transaction has to stop at the gate. */
-		(void)map_del(blockers, MAP_KEY(&u->pid));
-		if (u->stake > r->w->what->overtakes ||
-		    mutate("waiting_user_awaited"))
-			resolved &= !map_get(lower, MAP_KEY(&u->pid));
-		else if (map_get(waiters, MAP_KEY(&u->pid)))
+		(void)map_del(c.stopped, MAP_KEY(&u->pid));
+		if (c.resolutions[i] == CL_FAIL)
+			fails = true;
+		else if (c.resolutions[i] == CL_PASS && may_overtake(r, u))
 			put_user(r, r->overtaken, u);
+		else if (c.resolutions[i] == CL_PASS)
+			r->until_us = 0;
 	}
 	if (r->letter.gate)
-		buf_str(&r->admitted, pids_of(a, blockers));
-	return resolved;
+		buf_str(&r->admitted, pids_of(a, c.stopped));
+	return fails;
 }
 
-/* Behind a gate, a cycle may run through this attempt's own locks, and so it
- * only ends the attempt. */
 static struct err *
 search_graph(struct round *r, struct arena *a)
 {
-	bool resolved = resolve_cycles(r, a);
+	bool fails = resolve_cycles(r, a);
 	uint64_t now = now_us(r->w);
 
 	r->search_us = now + least(now - r->begun_us, SEARCH_MAX_US);
-	if (resolved)
+	if (!fails)
 		r->cycle_us = 0;
-	else if (r->letter.gate)
-		r->until_us = 0;
 	else if (!r->cycle_us)
 		r->cycle_us = now;
 	else if (now >= r->cycle_us + CYCLE_US)
@@ -480,18 +499,20 @@ run_round(struct waiting *w, const struct cl_users_get *letter,
 	    .letter = *letter,
 	    .until_us = least(until_us, w->until_us),
 	    .overtaken = map_new(a),
-	    .shown.mode = CL_SCHEMA_CHANGE,
+	    .shown = {{.mode = GW_USER_WAIT_MODE},
+		{.mode = GW_CHANGE_WAIT_MODE}},
 	    .begun_us = now_us(w),
 	    .search_us = now_us(w) + SEARCH_MIN_US};
 	struct err *e;
 
 	*drained = false;
 	buf_init(&r.admitted, a);
-	buf_init(&r.blockers, a);
+	buf_init(&r.blockers[0], a);
+	buf_init(&r.blockers[1], a);
 	gw_lock_wait_begin(&logged, w->stmt);
-	gw_uses_show_wait(w->stmt->view->uses, &r.shown);
+	gw_uses_show_waits(w->stmt->view->uses, r.shown, 2);
 	e = poll_users(&r, drained);
-	gw_uses_show_wait(w->stmt->view->uses, NULL);
+	gw_uses_show_waits(w->stmt->view->uses, NULL, 0);
 	gw_lock_wait_end(&logged, *drained);
 	arena_free(a);
 	return gw_lock_wait_explain(&logged, e);

@@ -7,7 +7,7 @@
 #include "storage/raft/link.h"
 #include "storage/runtime/peer.h"
 #include "storage/txn/lockmgr.h"
-#include "storage/txn/rowlocks_int.h"
+#include "storage/txn/tablelocks.h"
 
 /* The limits of one search. The next one takes other paths. */
 #define SESSIONS_MAX 1024u
@@ -33,25 +33,49 @@ covers(const struct st_lock_owner *a, const struct st_lock_owner *b)
 	       (a->of_session || (!b->of_session && a->age >= b->age));
 }
 
+/* Of two waits for one session, the one that is harder to end counts. */
+void
+st_blockers_add_as(struct st_blockers *b, const struct st_lock_owner *by,
+    enum cl_wait_kind kind, uint64_t behind)
+{
+	uint32_t i = 0;
+
+	while (i < b->n && !st_lock_same_owner(&b->owners[i], by))
+		i++;
+	if (i == ST_BLOCKERS_MAX || (kind == CL_WAIT_QUEUE && !b->with_turns))
+		return;
+	if (i == b->n || !covers(&b->owners[i], by))
+		b->owners[i] = *by;
+	if (i == b->n || kind > b->kinds[i]) {
+		b->kinds[i] = (uint8_t)kind;
+		b->behind[i] = behind;
+	} else if (kind == b->kinds[i] && behind != b->behind[i]) {
+		b->behind[i] = 0;
+	}
+	b->n += i == b->n;
+}
+
 void
 st_blockers_add(struct st_blockers *b, const struct st_lock_owner *by)
 {
-	for (uint32_t i = 0; i < b->n; i++)
-		if (st_lock_same_owner(&b->owners[i], by)) {
-			if (!covers(&b->owners[i], by))
-				b->owners[i] = *by;
-			return;
-		}
-	if (b->n < ST_BLOCKERS_MAX)
-		b->owners[b->n++] = *by;
+	st_blockers_add_as(b, by, CL_WAIT_LOCK, 0);
 }
 
 static bool
-tells_transactions(const struct st_node *n)
+has_level(const struct st_node *n, uint32_t level)
 {
 	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 
-	return c && c->level >= CL_FEATURE_TRANSACTION_WAITS;
+	return c && c->level >= level;
+}
+
+uint64_t
+st_table_request(const struct st_node *n, uint32_t oid, unsigned mode)
+{
+	return mode >= CL_SHARE && mode <= CL_ACCESS_EXCLUSIVE &&
+		       has_level(n, CL_FEATURE_WAIT_GRAPH)
+		   ? cl_table_request(oid, mode)
+		   : 0;
 }
 
 static void
@@ -65,6 +89,8 @@ local_blockers(
 	st_lockmgr_blockers(n, of, out);
 }
 
+/* ---- answering nodes and gateways ---- */
+
 /* An answer names one blocker, and successive answers take them in turn. */
 void
 st_waits_serve(struct st_node *n, struct arena *a, const struct cl_waits_get *m,
@@ -73,37 +99,119 @@ st_waits_serve(struct st_node *n, struct arena *a, const struct cl_waits_get *m,
 	struct st_blockers blockers = {
 	    .with_turns = m->transaction == WITH_TURNS};
 	struct st_lock_owner of = {.age = m->transaction}, by;
-	uint32_t *turn;
+	uint32_t i, *turn;
 
 	*out = (struct cl_waits){.age = 0};
 	if (m->session.len != sizeof of.session)
 		return;
 	memcpy(of.session, m->session.p, sizeof of.session);
 	local_blockers(n, &of, &blockers);
+	/* Below that level no search can ask for the manager's queues. */
+	if (!has_level(n, CL_FEATURE_TRANSACTION_WAITS)) {
+		blockers.with_turns = true;
+		st_lockmgr_blockers(n, &of, &blockers);
+	}
 	if (!blockers.n)
 		return;
 	turn = &n->rowlocks->turns[(uint8_t)m->session.p[0] % ST_HOLDER_LISTS];
-	by = blockers.owners[(*turn)++ % blockers.n];
+	i = (*turn)++ % blockers.n;
+	by = blockers.owners[i];
 	out->session = arena_str(a, str_of(by.session, sizeof by.session));
 	out->age = by.age;
-	out->of_transaction = !by.of_session && tells_transactions(n);
+	out->of_transaction =
+	    !by.of_session && has_level(n, CL_FEATURE_TRANSACTION_WAITS);
+	out->request = blockers.request;
+	out->behind = blockers.behind[i];
 }
 
-static bool
-take_answer(const struct cl_waits *in, struct st_lock_owner *next)
+static uint64_t
+pid_of(const struct st_lock_owner *x)
 {
-	if (in->session.len != sizeof next->session)
-		return false;
-	memcpy(next->session, in->session.p, sizeof next->session);
-	next->age = in->age;
-	next->of_session = !in->of_transaction;
-	return true;
+	return cl_session_pid(x->session);
 }
+
+struct listing {
+	struct arena *arena;
+	struct cl_wait_list *page;
+	uint32_t skip, seen, cap;
+};
+
+static struct cl_wait
+wait_of(const struct st_blockers *b, uint32_t i, const struct st_lock_owner *of,
+    uint64_t (*id)(const struct st_lock_owner *))
+{
+	const struct st_lock_owner *by = &b->owners[i];
+
+	return (struct cl_wait){.waiter = id(of),
+	    .age = of->age,
+	    .request = b->request,
+	    .kind = b->kinds[i],
+	    .blocker = id(by),
+	    .held_age = by->of_session ? 0 : by->age,
+	    .behind = b->behind[i]};
+}
+
+static void
+list_waits(
+    void *arg, const struct st_lock_owner *of, const struct st_blockers *b)
+{
+	struct listing *l = arg;
+	struct cl_wait_list *page = l->page;
+
+	if (!b->n || l->seen++ < l->skip || page->next)
+		return;
+	if (page->n_waits + b->n > CL_OBJECTS_MAX) {
+		page->next = l->seen - 1;
+		return;
+	}
+	for (uint32_t i = 0; i < b->n; i++) {
+		page->waits = arena_more(l->arena, page->waits, page->n_waits,
+		    &l->cap, sizeof *page->waits);
+		page->waits[page->n_waits++] = wait_of(b, i, of, pid_of);
+	}
+}
+
+void
+st_wait_list_serve(struct st_node *n, struct arena *a,
+    const struct cl_wait_list_get *m, struct cl_wait_list *out)
+{
+	struct listing l = {.arena = a, .page = out, .skip = m->skip};
+
+	*out = (struct cl_wait_list){.next = 0};
+	st_rowlocks_forget(n);
+	st_lockmgr_each_waiter(n, list_waits, &l);
+	for (size_t i = 0; i < ST_HOLDER_LISTS; i++)
+		LIST_FOREACH(at, &n->rowlocks->holders[i])
+		{
+			const struct st_holder *h =
+			    LIST_ENTRY(at, struct st_holder, link);
+			struct st_blockers b = {.with_turns = true};
+
+			st_holder_blockers(n, h, &b);
+			list_waits(&l, &h->by, &b);
+		}
+}
+
+void
+st_waits_end(struct st_node *n, const struct cl_waits_end *m)
+{
+	for (uint32_t i = 0; i < m->n_ends; i++) {
+		st_barriers_end_wait(n, &m->ends[i]);
+		st_lockmgr_end_wait(n, &m->ends[i]);
+	}
+}
+
+/* ---- collecting the waits that one session depends on ---- */
 
 struct search {
 	struct st_node *node;
 	struct arena *arena;
 	struct st_lock_owner origin;
+	/* The origin can pass or step back, so cycles through younger
+	 * transactions concern it too. */
+	bool may_yield;
+	struct cl_wait *waits;
+	uint32_t n_waits, cap_waits;
 	/* The sessions reached; the edges of the first n_done have been
 	 * followed. */
 	struct st_lock_owner *reached;
@@ -122,8 +230,9 @@ struct inquiry {
 	struct st_blockers *out;
 };
 
-static bool
-ask_once(const struct inquiry *q, struct st_lock_owner *blocker)
+/* Returns NULL if the node names no blocker. */
+static const struct cl_waits *
+ask_once(const struct inquiry *q)
 {
 	struct cl_waits_get m = {
 	    .session = str_of(q->of->session, sizeof q->of->session)};
@@ -131,30 +240,41 @@ ask_once(const struct inquiry *q, struct st_lock_owner *blocker)
 	struct st_reply_msg in;
 
 	if (s->asks++ >= ASKS_MAX)
-		return false;
-	if (!q->of->of_session && tells_transactions(s->node))
-		m.transaction = q->of->age;
-	if (q->out->with_turns && tells_transactions(s->node))
-		m.transaction = WITH_TURNS;
+		return NULL;
+	if (has_level(s->node, CL_FEATURE_TRANSACTION_WAITS))
+		m.transaction = q->out->with_turns  ? WITH_TURNS
+				: q->of->of_session ? 0
+						    : q->of->age;
 	if (!st_member_call(s->node, s->arena, q->member, CL_MSG_WAITS_GET, &m,
 		world_mono_us(s->node->world) + ASK_US, &in))
-		return in.kind == CL_MSG_WAITS && take_answer(in.msg, blocker);
+		return in.kind == CL_MSG_WAITS ? in.msg : NULL;
 	if (!mutate("silent_node_asked_again"))
 		map_put(s->silent, MAP_KEY(&q->member), s);
-	return false;
+	return NULL;
 }
 
-/* Asks for the session's blockers, until an answer repeats. */
+/* Asks for the session's blockers, until an answer repeats. An answer does not
+ * tell its kind, so only one without turns shows a wait for a lock. */
 static void
 inquiry_fiber(void *arg)
 {
 	const struct inquiry *q = arg;
 	struct st_blockers named = {.n = 0};
-	struct st_lock_owner next;
+	struct st_lock_owner by;
+	const struct cl_waits *in;
 
-	for (uint32_t i = 0; i == named.n && ask_once(q, &next); i++) {
-		st_blockers_add(&named, &next);
-		st_blockers_add(q->out, &next);
+	for (uint32_t i = 0; i == named.n && (in = ask_once(q)) &&
+			     in->session.len == sizeof by.session;
+	     i++) {
+		memcpy(by.session, in->session.p, sizeof by.session);
+		by.age = in->age;
+		by.of_session = !in->of_transaction;
+		st_blockers_add(&named, &by);
+		st_blockers_add_as(q->out, &by,
+		    q->out->with_turns ? CL_WAIT_QUEUE : CL_WAIT_LOCK,
+		    in->behind);
+		if (in->request)
+			q->out->request = in->request;
 	}
 	if (--q->search->running == 0)
 		cond_signal(&q->search->answered);
@@ -190,44 +310,48 @@ all_blockers(
 	const struct st_holder *h = st_holder_find(s->node, of->session);
 
 	out->n = 0;
+	out->request = 0;
 	local_blockers(s->node, of, out);
 	if (!out->n || (h && h->n_barriers))
 		remote_blockers(s, of, out);
 }
 
-/* The later it began, the younger; sessions part those of one stamp. */
-static bool
-is_younger(const struct st_lock_owner *a, const struct st_lock_owner *b)
+/* These bytes are random, and release 0.5.0 orders equal ages by them. */
+static uint64_t
+id_of(const struct st_lock_owner *x)
 {
-	if (a->age != b->age)
-		return a->age > b->age;
-	return memcmp(a->session, b->session, sizeof a->session) > 0;
+	struct cur c = cur_of(str_of(x->session, sizeof x->session));
+
+	return cur_be64(&c);
 }
 
-/* Returns whether the origin is among the blockers. A cycle through a younger
- * transaction is left to the search of that one, unless it needs no victim. */
+/* Whether a session fails depends only on older transactions. */
 static bool
-reach(struct search *s, const struct st_blockers *b)
+is_to_follow(const struct search *s, const struct st_lock_owner *x)
 {
-	for (const struct st_lock_owner *x = b->owners; x < b->owners + b->n;
-	     x++) {
-		uint32_t i = 0;
+	if (s->n == SESSIONS_MAX || st_lock_same_owner(x, &s->origin) ||
+	    (!s->may_yield && x->age > s->origin.age))
+		return false;
+	for (uint32_t i = 0; i < s->n; i++)
+		if (covers(&s->reached[i], x))
+			return false;
+	return true;
+}
 
-		if (st_lock_same_owner(x, &s->origin)) {
-			if (st_owner_has_ended(x, &s->origin))
-				continue;
-			return true;
-		}
-		while (i < s->n && !covers(&s->reached[i], x))
-			i++;
-		if (i < s->n || s->n == SESSIONS_MAX ||
-		    (!b->with_turns && is_younger(x, &s->origin)))
+static void
+add_waits(struct search *s, const struct st_lock_owner *of,
+    const struct st_blockers *b)
+{
+	for (uint32_t i = 0; i < b->n; i++) {
+		s->waits = arena_more(s->arena, s->waits, s->n_waits,
+		    &s->cap_waits, sizeof *s->waits);
+		s->waits[s->n_waits++] = wait_of(b, i, of, id_of);
+		if (!is_to_follow(s, &b->owners[i]))
 			continue;
-		s->reached =
-		    arena_more(s->arena, s->reached, s->n, &s->cap, sizeof *x);
-		s->reached[s->n++] = *x;
+		s->reached = arena_more(
+		    s->arena, s->reached, s->n, &s->cap, sizeof *s->reached);
+		s->reached[s->n++] = b->owners[i];
 	}
-	return false;
 }
 
 static struct st_lock_owner
@@ -243,40 +367,74 @@ next_session(struct search *s)
 	return next;
 }
 
-static bool
-finds_cycle(struct st_node *n, const struct st_lock_owner *who, bool with_turns)
+static void
+collect_waits(struct search *s, bool with_turns)
 {
-	struct search s = {.node = n,
-	    .arena = arena_new(n->arena, "deadlock"),
-	    .origin = *who};
 	struct st_blockers blockers = {.with_turns = with_turns};
-	bool cycle;
 
-	s.silent = map_new(s.arena);
-	cond_init(&s.answered, n->world);
-	local_blockers(n, who, &blockers);
-	while (!(cycle = reach(&s, &blockers)) && s.n_done < s.n &&
-	       s.asks < ASKS_MAX) {
-		struct st_lock_owner next = next_session(&s);
+	s->n = s->n_done = s->asks = 0;
+	local_blockers(s->node, &s->origin, &blockers);
+	add_waits(s, &s->origin, &blockers);
+	while (s->n_done < s->n && s->asks < ASKS_MAX) {
+		struct st_lock_owner next = next_session(s);
 
-		all_blockers(&s, &next, &blockers);
+		all_blockers(s, &next, &blockers);
+		add_waits(s, &next, &blockers);
 	}
-	arena_free(s.arena);
-	return cycle;
 }
 
-bool
-st_turn_deadlocks(struct st_node *n, const struct st_lock_owner *who)
+/* ---- acting on the result ---- */
+
+static bool
+may_yield(struct st_node *n, const struct st_lock_owner *who)
 {
-	return finds_cycle(n, who, true);
+	struct st_blockers b = {.with_turns = true};
+
+	local_blockers(n, who, &b);
+	return b.request || memchr(b.kinds, CL_WAIT_QUEUE, b.n);
+}
+
+/* The other members of a cycle act on their own searches. */
+static bool
+resolve(struct search *s)
+{
+	struct cl_wait_end end = {.pid = cl_session_pid(s->origin.session)};
+	uint64_t origin = id_of(&s->origin);
+	const uint8_t *how =
+	    cl_waits_resolve(s->arena, s->waits, s->n_waits, origin);
+
+	for (uint32_t i = 0; i < s->n_waits; i++) {
+		const struct cl_wait *w = &s->waits[i];
+
+		if (!how[i] ||
+		    (how[i] == CL_STEP_BACK ? w->blocker : w->waiter) != origin)
+			continue;
+		if (how[i] == CL_FAIL)
+			return true;
+		end.request = how[i] == CL_STEP_BACK ? w->behind : 0;
+		st_waits_end(
+		    s->node, &(struct cl_waits_end){.ends = &end, .n_ends = 1});
+	}
+	return false;
 }
 
 bool
 st_deadlock(struct st_node *n, const struct st_lock_owner *who)
 {
-	bool cycle = finds_cycle(n, who, false);
+	struct search s = {.node = n,
+	    .arena = arena_new(n->arena, "deadlock"),
+	    .origin = *who,
+	    .may_yield = may_yield(n, who)};
+	bool fails;
 
-	if (cycle)
+	s.silent = map_new(s.arena);
+	cond_init(&s.answered, n->world);
+	collect_waits(&s, false);
+	if (s.may_yield)
+		collect_waits(&s, true);
+	fails = resolve(&s);
+	arena_free(s.arena);
+	if (fails)
 		metric_inc(M_NODE_DEADLOCKS);
-	return cycle;
+	return fails;
 }

@@ -48,7 +48,8 @@ struct entry {
 	struct cl_object_lock lock;
 	bool granted;
 	bool overtakes; /* it does not wait for earlier requests */
-	bool reported;  /* scratch for reconcile() */
+	bool steps_back;
+	bool reported; /* scratch for reconcile() */
 };
 
 struct st_lockmgr {
@@ -171,7 +172,8 @@ is_blocked(
 		if (!out)
 			return true;
 		blocked = true;
-		st_blockers_add(out, &x->client->by);
+		st_blockers_add_as(out, &x->client->by,
+		    x->granted ? CL_WAIT_LOCK : CL_WAIT_QUEUE, 0);
 	}
 	return blocked;
 }
@@ -297,12 +299,10 @@ expire(struct st_lockmgr *m, uint64_t now)
 	}
 }
 
-/* ---- cycles within the lock table ---- */
-
-/* Whether the request conflicts with a granted lock. `mutual`: only with one
- * whose holder waits for a lock that the requester has on the same object. */
+/* Whether the request conflicts with a lock whose holder waits for a lock that
+ * the requester has on the same object. */
 static bool
-meets_holder(const struct st_lockmgr *m, const struct entry *e, bool mutual)
+meets_upgrade(const struct st_lockmgr *m, const struct entry *e)
 {
 	LIST_FOREACH(at, bucket_of(m, &e->lock))
 	{
@@ -314,59 +314,12 @@ meets_holder(const struct st_lockmgr *m, const struct entry *e, bool mutual)
 		    !(cl_mode_conflicts(e->lock.mode) &
 			CL_MODE_BIT(x->lock.mode)))
 			continue;
-		if (!mutual || (wanted && x->client->wake &&
-				   same_object(&wanted->lock, &e->lock) &&
-				   (cl_mode_conflicts(wanted->lock.mode) &
-				       modes_held(m, e))))
+		if (wanted && x->client->wake &&
+		    same_object(&wanted->lock, &e->lock) &&
+		    (cl_mode_conflicts(wanted->lock.mode) & modes_held(m, e)))
 			return true;
 	}
 	return false;
-}
-
-/* Collects the sessions that c waits for, directly or not. Returns whether c is
- * among them. */
-static bool
-is_in_cycle(
-    const struct st_lockmgr *m, const struct client *c, struct st_blockers *all)
-{
-	bool found = false;
-
-	all->n = 0;
-	(void)is_blocked(m, c->waiting, all);
-	for (uint32_t i = 0; i < all->n; i++) {
-		const struct client *x = client_find(m, all->owners[i].session);
-
-		found |= x == c;
-		if (x->waiting)
-			(void)is_blocked(m, x->waiting, all);
-	}
-	return found;
-}
-
-/* A cycle needs no victim if one of its requests waits only for its turn in a
- * queue. Lets the earliest such request go ahead; false if there is none. */
-static bool
-reorder_queue(struct st_lockmgr *m, const struct client *c)
-{
-	struct st_blockers all, scratch;
-	struct client *first = NULL;
-
-	if (!is_in_cycle(m, c, &all))
-		return false;
-	for (uint32_t i = 0; i < all.n; i++) {
-		struct client *x = client_find(m, all.owners[i].session);
-
-		if (x->waiting && !meets_holder(m, x->waiting, false) &&
-		    (!first || x->waits_since_us < first->waits_since_us) &&
-		    is_in_cycle(m, x, &scratch))
-			first = x;
-	}
-	if (!first)
-		return false;
-	first->waiting->overtakes = true;
-	if (first->wake)
-		cond_signal(first->wake);
-	return true;
 }
 
 /* ---- the log ---- */
@@ -689,7 +642,7 @@ admit(struct request *r)
 		c->waiting = entry_add(m, c, msg->wanted);
 		c->waits_since_us = now_us(m);
 		/* Two sessions upgrade their locks: waiting cannot help. */
-		if (msg->wait_us && meets_holder(m, c->waiting, true)) {
+		if (msg->wait_us && meets_upgrade(m, c->waiting)) {
 			entry_remove(m, c->waiting);
 			metric_inc(M_NODE_DEADLOCKS);
 			return CL_LOCKS_DEADLOCK;
@@ -744,7 +697,7 @@ give_up(struct request *r, struct client *c)
 		entry_remove(r->mgr, c->waiting);
 		return CL_LOCKS_WAITING;
 	}
-	if (r->msg->wait_us < ST_DEADLOCK_LOOK_US || reorder_queue(r->mgr, c) ||
+	if (r->msg->wait_us < ST_DEADLOCK_LOOK_US ||
 	    !st_deadlock(r->mgr->node, &me))
 		return CL_LOCKS_WAITING;
 	c = client_again(r, &g);
@@ -786,6 +739,10 @@ grant(struct request *r)
 		uint64_t recovered = recovery_end(m, leased);
 		bool logs = leased && st_lock_log_is_writable(m->log);
 
+		if (c->waiting->steps_back) {
+			entry_remove(m, c->waiting);
+			return CL_LOCKS_STEP_BACK;
+		}
 		if (is_blocked(m, c->waiting, NULL)) {
 			if (now >= until)
 				return give_up(r, c);
@@ -944,6 +901,15 @@ st_lockmgr_barriers(struct st_node *n, struct arena *a,
 
 /* ---- for deadlock detection and pg_locks ---- */
 
+static uint64_t
+request_of(const struct st_lockmgr *m, const struct entry *e)
+{
+	return e->lock.kind == CL_LOCK_ON_TABLE
+		   ? st_table_request(
+			 m->node, (uint32_t)e->lock.id, e->lock.mode)
+		   : 0;
+}
+
 void
 st_lockmgr_blockers(
     struct st_node *n, const struct st_lock_owner *of, struct st_blockers *out)
@@ -952,8 +918,48 @@ st_lockmgr_blockers(
 	const struct client *c =
 	    refresh(m) ? client_find(m, of->session) : NULL;
 
-	if (c && c->waiting && !st_owner_has_ended(of, &c->by))
-		(void)is_blocked(m, c->waiting, out);
+	if (c && c->waiting && !st_owner_has_ended(of, &c->by) &&
+	    is_blocked(m, c->waiting, out))
+		out->request = request_of(m, c->waiting);
+}
+
+void
+st_lockmgr_end_wait(struct st_node *n, const struct cl_wait_end *end)
+{
+	struct st_lockmgr *m = n->rowlocks->manager;
+
+	LIST_FOREACH(at, &m->clients)
+	{
+		struct client *c = LIST_ENTRY(at, struct client, by_expiry);
+
+		if (!c->waiting || cl_session_pid(c->by.session) != end->pid)
+			continue;
+		if (!end->request)
+			c->waiting->overtakes = true;
+		else if (end->request == request_of(m, c->waiting))
+			c->waiting->steps_back = true;
+		if (c->wake)
+			cond_signal(c->wake);
+	}
+}
+
+void
+st_lockmgr_each_waiter(struct st_node *n, st_waiter_fn *fn, void *arg)
+{
+	struct st_lockmgr *m = n->rowlocks->manager;
+
+	(void)refresh(m);
+	LIST_FOREACH(at, &m->clients)
+	{
+		const struct client *c =
+		    LIST_ENTRY(at, struct client, by_expiry);
+		struct st_blockers b = {.with_turns = true};
+
+		if (!c->waiting || !is_blocked(m, c->waiting, &b))
+			continue;
+		b.request = request_of(m, c->waiting);
+		fn(arg, &c->by, &b);
+	}
 }
 
 static void
@@ -962,7 +968,7 @@ list_entry(
 {
 	struct cl_lock_info *info =
 	    st_lock_listing_add(out, &e->client->by, &e->lock);
-	struct st_blockers blockers = {.n = 0};
+	struct st_blockers blockers = {.with_turns = true};
 
 	if (!info || e->granted)
 		return;

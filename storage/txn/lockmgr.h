@@ -33,6 +33,11 @@ void st_lockmgr_stop(struct st_node *n);
 /* Adds the sessions that this session waits for. */
 void st_lockmgr_blockers(
     struct st_node *n, const struct st_lock_owner *of, struct st_blockers *out);
+typedef void st_waiter_fn(
+    void *arg, const struct st_lock_owner *of, const struct st_blockers *b);
+void st_lockmgr_each_waiter(struct st_node *n, st_waiter_fn *fn, void *arg);
+/* Lets the session's waiting request pass its queue, or step back. */
+void st_lockmgr_end_wait(struct st_node *n, const struct cl_wait_end *end);
 void st_lockmgr_list(struct st_node *n, struct st_lock_listing *out);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "cluster/oid.h"
 #include "storage/raft/group.h"
 #include "storage/txn/deadlock.h"
 #include "storage/txn/key_leases.h"
@@ -29,6 +30,7 @@ struct barrier {
 	 * the holders up to this number. */
 	uint64_t last_holder;
 	bool yields; /* to earlier waiters, until it is granted */
+	bool steps_back;
 	uint64_t set_us;
 };
 
@@ -51,6 +53,16 @@ wait_of(const struct barrier *b)
 {
 	return (struct st_table_wait){
 	    .table = b->table, .mode = b->mode, .last_holder = b->last_holder};
+}
+
+static uint64_t
+request_of(const struct st_node *n, const struct barrier *b)
+{
+	const struct cl_table *t = cl_catalog_table(n->catalog.snap, b->table);
+
+	return t && !b->last_holder
+		   ? st_table_request(n, cl_table_oid(t), b->mode)
+		   : 0;
 }
 
 /* ---- the tables in which a session has row locks ---- */
@@ -179,7 +191,7 @@ is_giving_way(
 			if (!out)
 				return true;
 			found = true;
-			st_blockers_add(out, &h->by);
+			st_blockers_add_as(out, &h->by, CL_WAIT_QUEUE, 0);
 		}
 	return found;
 }
@@ -217,7 +229,8 @@ find_barriers(struct st_node *n, const struct st_lock_owner *by,
 		if (!out)
 			return true;
 		found = true;
-		st_blockers_add(out, &b->holder->by);
+		st_blockers_add_as(
+		    out, &b->holder->by, CL_WAIT_LOCK, request_of(n, b));
 	}
 	return found;
 }
@@ -318,22 +331,57 @@ st_barriers_await(struct st_node *n, struct st_holder *h,
 	return !why && h->over ? CL_REFUSE_LOCKED : why;
 }
 
+/* Returns the barrier that waits for the table's writers, or NULL. */
+static struct barrier *
+waiting_barrier(struct st_node *n, const struct st_holder *h)
+{
+	if (h->wait.until_us < world_mono_us(n->world))
+		return NULL;
+	LIST_FOREACH(at, barriers_of(n, h->wait.table))
+	{
+		struct barrier *b = LIST_ENTRY(at, struct barrier, link);
+
+		if (b->holder == h && b->table == h->wait.table &&
+		    b->mode == h->wait.mode)
+			return b;
+	}
+	return NULL;
+}
+
 void
 st_barriers_blockers(
     struct st_node *n, const struct st_holder *h, struct st_blockers *out)
 {
-	const struct st_table_wait *w = &h->wait;
+	const struct barrier *b = waiting_barrier(n, h);
 
-	if (w->until_us < world_mono_us(n->world))
-		return;
-	if (w->mode >= CL_SHARE)
-		(void)find_users(n, *w, &h->by, false, out);
-	else
-		(void)find_barriers(n, &h->by, w, out);
-	if (out->with_turns && h->n_barriers)
-		(void)is_giving_way(n,
-		    LIST_ENTRY(h->barriers.prev, struct barrier, of_holder),
-		    out);
+	if (b) {
+		(void)find_users(n, h->wait, &h->by, false, out);
+		(void)is_giving_way(n, b, out);
+		out->request = request_of(n, b);
+	} else if (h->wait.until_us >= world_mono_us(n->world) &&
+		   h->wait.mode < CL_SHARE) {
+		(void)find_barriers(n, &h->by, &h->wait, out);
+	}
+}
+
+void
+st_barriers_end_wait(struct st_node *n, const struct cl_wait_end *end)
+{
+	for (size_t i = 0; i < ST_HOLDER_LISTS; i++)
+		LIST_FOREACH(at, &n->rowlocks->holders[i])
+		{
+			const struct st_holder *h =
+			    LIST_ENTRY(at, struct st_holder, link);
+			struct barrier *b = waiting_barrier(n, h);
+
+			if (!b || cl_session_pid(h->by.session) != end->pid)
+				continue;
+			if (!end->request)
+				b->yields &= mutate("turn_deadlock_ignored");
+			else if (end->request == request_of(n, b))
+				b->steps_back =
+				    !mutate("table_lock_stays_ahead");
+		}
 }
 
 /* ---- setting barriers ---- */
@@ -349,7 +397,7 @@ reuse(struct st_node *n, struct barrier *b, const struct cl_table_lock *m)
 		CODE_PROBE("barrier_taken_over", true);
 		b->savepoint = m->savepoint;
 		b->last_holder = n->rowlocks->last_holder;
-		b->granted = false;
+		b->granted = b->steps_back = false;
 		cond_broadcast(&n->rowlocks->barrier_removed);
 	}
 	return b;
@@ -448,12 +496,12 @@ has_writes_in_flight(struct st_node *n, uint32_t table)
 }
 
 /* A schema change orders itself against writes in flight by the table's
- * version. */
+ * version. An open barrier does not stop such writes, so they may never end. */
 static bool
 is_drained(struct st_node *n, const struct barrier *b)
 {
 	return !find_users(n, wait_of(b), &b->holder->by, false, NULL) &&
-	       (b->mode == CL_SCHEMA_CHANGE ||
+	       (b->mode == CL_SCHEMA_CHANGE || b->last_holder ||
 		   !has_writes_in_flight(n, b->table));
 }
 
@@ -483,6 +531,8 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 	       (!is_drained(n, b) || is_giving_way(n, b, NULL))) {
 		uint64_t now = world_mono_us(n->world);
 
+		if (b->steps_back)
+			return CL_LOCKS_STEP_BACK;
 		if (now >= until &&
 		    (now >= begun + IN_FLIGHT_US || waits_for_session(n, b))) {
 			struct st_blockers writers = {.n = 0};
@@ -490,10 +540,6 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 			st_rowlocks_forget(n);
 			(void)find_users(n, what, &h->by, false, &writers);
 			st_holders_evict(n, &writers);
-			if (wait_us >= ST_DEADLOCK_LOOK_US &&
-			    is_giving_way(n, b, NULL) &&
-			    st_turn_deadlocks(n, &h->by))
-				b->yields = mutate("turn_deadlock_ignored");
 			return wait_us >= ST_DEADLOCK_LOOK_US &&
 				       st_deadlock(n, &h->by)
 				   ? CL_LOCKS_DEADLOCK

@@ -39,5 +39,7 @@ void st_barriers_remove(
 /* Adds the sessions that this one waits for because of a table lock. */
 void st_barriers_blockers(
     struct st_node *n, const struct st_holder *h, struct st_blockers *out);
+/* Lets the session's waiting barrier go ahead of its turn, or step back. */
+void st_barriers_end_wait(struct st_node *n, const struct cl_wait_end *end);
 
 #endif

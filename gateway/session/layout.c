@@ -134,6 +134,15 @@ gw_layout_of_params(struct gw_portal *p, const struct cl_catalog *c, bool raw)
 	p->run->follows_fields = true;
 }
 
+static bool
+has_record_params(const struct gw_portal *p)
+{
+	for (uint32_t i = 0; i < p->n_params; i++)
+		if (ex_may_hold_records(p->params[i].type))
+			return true;
+	return false;
+}
+
 struct err *
 gw_layout_fit_params(struct gw_portal *p)
 {
@@ -141,7 +150,7 @@ gw_layout_fit_params(struct gw_portal *p)
 	const struct ex_refit r = {
 	    .from = p->run->params_layout, .to = planned};
 
-	if (!planned || planned == r.from)
+	if (!planned || planned == r.from || !has_record_params(p))
 		return NULL;
 	cl_catalog_keep(cl_catalog_ref(planned), p->arena);
 	p->run->params_layout = planned;

@@ -522,8 +522,7 @@ open_once(struct gw_session *s, struct gw_portal *p)
 	TRY(register_columns(s, p));
 	pr = p->plan->prepared;
 	set_env(s, p);
-	if (p->run->params_layout)
-		TRY(gw_layout_fit_params(p));
+	TRY(gw_layout_fit_params(p));
 	TRY(fit_params(p));
 	if (s->nesting.routine)
 		TRY(gw_admit_statement(p));

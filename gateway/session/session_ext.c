@@ -7,6 +7,7 @@
 #include "gateway/session/cut_names.h"
 #include "gateway/session/failure_log.h"
 #include "gateway/session/function_call.h"
+#include "gateway/session/layout.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/session_uses.h"
 #include "gateway/session/statement_log.h"
@@ -234,6 +235,9 @@ bind_into(struct gw_session *s, struct gw_portal *p, const struct wire_bind *m)
 	p->n_params = want;
 	for (uint32_t i = 0; i < want; i++)
 		TRY(read_param(p, i, m));
+	/* Execute may get another plan. */
+	if (want)
+		TRY(gw_layout_fit_params(p));
 	p->run->formats = arena_dup(
 	    p->arena, m->results, (m->n_results + 1) * sizeof *m->results);
 	p->run->n_formats = m->n_results;

@@ -8,7 +8,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
+from copy_input import Input
 from replication_lib import Database
+import pgwire
 
 SCHEMA = """
     create type size as (w int, h int); create table part (w int, h int);
@@ -91,6 +93,48 @@ def an_older_statement_keeps_a_new_field():
         holder(f"update crate set {c} = (8, 9) where id = 1", "commit")
         equal((state.result(), late.state("commit")), (None, None))
         equal(owner.one(f"select {c}::text from crate where id = 1"), "(8,9)")
+
+
+@claim
+def a_copy_keeps_the_fields_that_it_began_with():
+    for c, add, drop in KINDS:
+        owner, user, _ = sessions()
+
+        def lines():
+            yield "-1\t(1,2)\n"
+            wait_for(lambda: owner("select from pg_stat_progress_copy"), 30, "COPY")
+            owner(add, drop)
+            yield "-2\t(3,4)\n"
+
+        user.link.cursor().copy_expert(f"copy crate (id, {c}) from stdin",
+                                       Input(lines()))
+        equal(owner(f"select {c}::text from crate where id < 0 order by id"),
+              [("(4,)",), ("(2,)",)])
+
+
+@claim
+def a_statement_that_is_planned_again_converts_its_parameters():
+    owner, _, _ = sessions()
+    user = pgwire.Conn("127.0.0.1", cluster.port, database=owner.name)
+    user.send(pgwire.parse("update crate set s = $1 where id = 1"),
+              pgwire.bind(["(7,8)"]), pgwire.FLUSH)
+    equal([user.read()[0], user.read()[0]], ["1", "2"])
+    owner(*KINDS[0][1:], "alter table crate add m int")
+    user.send(pgwire.execute(), pgwire.SYNC)
+    equal(user.until_ready()[0][0], "C")
+    equal(owner.one("select s::text from crate where id = 1"), "(8,)")
+
+
+@claim
+def a_new_table_is_filled_with_the_fields_of_its_query():
+    owner, user, holder = sessions()
+    holder("select pg_advisory_lock(1)")
+    state = waiting(user, "create table shown as select pg_advisory_xact_lock(1)::text,"
+                    " to_json(s) j from crate where id < 3")
+    owner(KINDS[0][2])
+    holder("select pg_advisory_unlock(1)")
+    equal((state.result(), owner("select j ->> 'h' from shown order by 1")),
+          (None, [("-1",), ("-2",)]))
 
 
 @claim

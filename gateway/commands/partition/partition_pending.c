@@ -40,8 +40,8 @@ gw_detach_may_pend(struct gw_alter_run *x)
 
 	return gw_has_level(&p->stmt, CL_FEATURE_PENDING_DETACH) &&
 	       p->stmt.pending->manner == GW_DDL_CONCURRENT &&
-	       !cl_id_is_temp(x->t->id) && !gw_pending_active(&p->stmt) && p->stmt.alone &&
-	       gw_pending_awaits_users(&p->stmt) &&
+	       !cl_id_is_temp(x->t->id) && !gw_pending_active(&p->stmt) &&
+	       p->stmt.alone && gw_pending_awaits_users(&p->stmt) &&
 	       !sql_written_for(x->a, &p->env, SQL_RELEASE_11) &&
 	       !has_default(p->env.catalog, x->t);
 }
@@ -60,7 +60,8 @@ check_no_sibling_pends(struct gw_change *ch, const struct marking *m)
 	    cl_find(ch->catalog, CL_SCHEMA, m->parent->schema);
 	const struct cl_table *t;
 
-	for (size_t at = 0; schema && (t = cl_child_each(ch->catalog, m->parent, &at));)
+	for (size_t at = 0;
+	     schema && (t = cl_child_each(ch->catalog, m->parent, &at));)
 		if (t->partitioning.detach_pending && t->id != m->table)
 			return hint_finalize(ERR(ch->arena, BAD_STATE,
 			    "partition \"%.*s\" already pending detach in "
@@ -96,7 +97,8 @@ mark(struct gw_alter_run *x, const struct cl_table *t)
 
 	TRY(gw_alter_atomic(x));
 	p->stmt.pending->manner = GW_DDL_PASSIVE;
-	e = gw_change_run(&p->stmt, x->a, set_mark, &(struct marking){x->t, t->id});
+	e = gw_change_run(
+	    &p->stmt, x->a, set_mark, &(struct marking){x->t, t->id});
 	p->stmt.pending->manner = GW_DDL_CONCURRENT;
 	TRY(e);
 	TRY(gw_partition_refresh(p, cl_table_oid(x->t), &x->t));
@@ -184,7 +186,8 @@ gw_detach_check_alter(struct gw_alter_run *x)
 	for (uint32_t i = 0; i < x->n_cmds && all == &x->t; i++)
 		if (x->cmds[i]->kind == SQL_ALTER_DROP_COLUMN ||
 		    x->cmds[i]->kind == SQL_ALTER_COLUMN_TYPE)
-			all = sql_part_tables(x->a, x->p->env.catalog, x->t, &n);
+			all =
+			    sql_part_tables(x->a, x->p->env.catalog, x->t, &n);
 	for (uint32_t i = 0; i < n; i++)
 		if (all[i]->partitioning.detach_pending)
 			return hint_finalize(ERR(x->a, BAD_STATE,

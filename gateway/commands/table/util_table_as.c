@@ -5,6 +5,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/schema/pending_read.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/layout.h"
 #include "gateway/session/session_uses.h"
 #include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_snapshot.h"
@@ -170,6 +171,7 @@ run_query(struct gw_portal *p, const struct gw_table_query *q,
 {
 	const struct sql_source_ops *ops = p->source->ops;
 	struct sql_source_ops *unending = arena_dup(p->arena, ops, sizeof *ops);
+	struct gw_layout_scope scope = {p->env.catalog, .portal = p};
 	struct sql_cursor *cursor;
 	struct err *e;
 
@@ -178,8 +180,10 @@ run_query(struct gw_portal *p, const struct gw_table_query *q,
 	p->source->ops = unending;
 	e = sql_open(p->arena, &p->env, q->prepared, q->params,
 	    q->prepared->n_params, p->source, &cursor);
+	gw_layout_enter(p->session, &scope);
 	if (!e)
 		e = copy_rows(p->arena, cursor, to);
+	gw_layout_leave(p->session);
 	if (e)
 		e = err_copy(p->arena, e);
 	sql_close(cursor);

@@ -245,6 +245,20 @@ is_mostly_new(struct gw_direct_copy *c, struct arena *a, bool *out)
 	return NULL;
 }
 
+/* The COPY goes on reading records with the fields of its plan. */
+static bool
+keeps_layouts(const struct gw_direct_copy *c, const struct cl_table *t)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		const struct cl_column *planned =
+		    cl_table_column_id(c->table, t->columns[i].id);
+
+		if (planned && !str_eq(planned->layouts, t->columns[i].layouts))
+			return false;
+	}
+	return true;
+}
+
 /* Whether no other transaction has changed the tables, or is doing so. */
 static bool
 is_undisturbed(const struct gw_direct_copy *c)
@@ -263,7 +277,7 @@ is_undisturbed(const struct gw_direct_copy *c)
 		    (holder && holder != s->view->txn))
 			return false;
 	}
-	return t && suits(now, t);
+	return t && suits(now, t) && keeps_layouts(c, t);
 }
 
 /* A schema change aborts the open writers of its tables, so this one needs a
@@ -455,6 +469,9 @@ replace_table(struct gw_direct_copy *c)
 	c->env = p->env;
 	p->stmt.catalog = c->env.catalog = with_planned_routines(p, now);
 	c->to = cl_catalog_table(c->env.catalog, id);
+	if (c->to && !keeps_layouts(c, c->to))
+		return ERR(p->arena, ERRCODE_SERIALIZATION_FAILURE,
+		    "a row type was changed while the statement ran");
 	return c->to ? NULL : gw_pending_lost(p->arena);
 }
 

@@ -14,6 +14,7 @@
 #include "gateway/commands/utility/utility.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/layout.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/session_io.h"
 #include "gateway/session/txn/txn_series.h"
@@ -436,6 +437,7 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 {
 	struct copy_from c = {
 	    .s = s, .p = p, .copy = copy, .progress = progress};
+	struct gw_layout_scope scope = {p->env.catalog, .portal = p};
 	struct arena *a = p->arena;
 	uint64_t rows = 0;
 	struct err *e;
@@ -466,7 +468,9 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 	    gw_session_output(s), c.format.opts.binary, c.n + c.with_types);
 	gw_session_flush(s);
 	c.direct = gw_direct_copy_new(p, c.table, c.ins);
+	gw_layout_enter(s, &scope);
 	e = insert_input(&c, &rows);
+	gw_layout_leave(s);
 	TRY(gw_direct_copy_end(c.direct, e));
 	if (progress->skipped)
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,

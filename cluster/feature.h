@@ -343,5 +343,8 @@
  * of locked rows. A commit leaves the version of a row that it has only locked.
  */
 #define CL_FEATURE_LOCK_RULES 12u
+/* The foreign key partners of a changed table get passive holds, and an
+ * announcement can wait for more or less than the writes. */
+#define CL_FEATURE_KEY_HOLDS 12u
 
 #endif

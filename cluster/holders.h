@@ -8,6 +8,19 @@
 
 #include "cluster/catalog.h"
 
+/* The prepared parts that the holders wait for before they acknowledge the
+ * announcement of a schema version. It is the argument of the announcement's
+ * first condition. The last two are used from CL_FEATURE_KEY_HOLDS on. */
+enum cl_announcement {
+	CL_AFTER_WRITES = 0, /* those that write the tables */
+	/* Those that lock any of their keys. The reply bounds the key leases.
+	 */
+	CL_AFTER_LOCKS = 1,
+	/* Those that remove any parent key. Earlier WATCH tokens are invalid.
+	 */
+	CL_AFTER_REMOVALS = 2
+};
+
 /* `held` has a flag for each group of `p`. These set those of the groups that
  * hold the rows stored under an id, or a table with its index entries. */
 void cl_holders_of_rows(const struct cl_catalog *c,

@@ -19,7 +19,9 @@ enum {
 	PASSIVE = 16,
 	MINOR = 32,
 	LOCKABLE = 64,
-	HOLD_FLAGS = 127
+	KEEPS_KEYS = 128,
+	AWAITS_PARENT = 256,
+	HOLD_FLAGS = 511
 };
 
 enum {
@@ -99,7 +101,9 @@ cl_hold_object(struct arena *a, const struct cl_hold *h)
 			   (h->exposed ? EXPOSED : 0) |
 			   (h->loaded ? LOADED : 0) |
 			   (h->passive ? PASSIVE : 0) | (h->minor ? MINOR : 0) |
-			   (h->lockable ? LOCKABLE : 0));
+			   (h->lockable ? LOCKABLE : 0) |
+			   (h->keeps_keys ? KEEPS_KEYS : 0) |
+			   (h->awaits_parent ? AWAITS_PARENT : 0));
 	buf_lenstr(&b, h->before);
 	buf_lenstr(&b, h->after);
 	buf_varint(&b, h->n_names);
@@ -130,6 +134,8 @@ cl_hold_read(struct arena *a, const struct cl_object *o, struct cl_hold *out)
 	out->passive = flags & PASSIVE;
 	out->minor = flags & MINOR;
 	out->lockable = flags & LOCKABLE;
+	out->keeps_keys = flags & KEEPS_KEYS;
+	out->awaits_parent = flags & AWAITS_PARENT;
 	out->before = cur_lenstr(&r.c);
 	out->after = cur_lenstr(&r.c);
 	out->n_names = read_count(&r, UINT32_MAX, 1);
@@ -196,7 +202,9 @@ cl_pending_is_open(const struct cl_catalog *c, uint32_t txn)
 struct cl_blocker
 cl_hold_blocker(const struct cl_hold *h)
 {
-	uint32_t on_rows = h->passive ? 0 : h->lockable ? 1 : 2;
+	uint32_t on_rows = h->passive    ? h->keeps_keys + h->awaits_parent
+			   : h->lockable ? 3
+					 : 4;
 
 	return (struct cl_blocker){h->txn, h->id,
 	    on_rows + h->n_names + h->n_uses + h->dropped + !h->minor};

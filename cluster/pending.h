@@ -56,6 +56,12 @@ struct cl_hold {
 	/* Other sessions may lock the table's rows, but not write them. From
 	 * CL_FEATURE_TABLE_USERS on. */
 	bool lockable;
+	/* The next two only with `passive`, from CL_FEATURE_KEY_HOLDS on. The
+	 * transaction replaces a table that refers to this one, so other
+	 * sessions must not remove referenced keys. */
+	bool keeps_keys;
+	/* It replaces a table that this one refers to. */
+	bool awaits_parent;
 	/* Encoded objects. `before` is kept only for a table that existed, and
 	 * `after` is empty if the object is dropped. */
 	struct str before, after;

@@ -17,8 +17,17 @@ records_have_their_vectors(void)
 	const struct cl_pending p = {9,
 	    {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}, 5, true,
 	    false, false, CL_PENDING_OPEN, STR_NONE};
-	const struct cl_hold h = {20, 9, CL_TABLE, true, false, true, false,
-	    false, false, false, STR("b"), STR("a"), 1, 2, &name, uses};
+	const struct cl_hold h = {.id = 20,
+	    .txn = 9,
+	    .kind = CL_TABLE,
+	    .created = true,
+	    .exposed = true,
+	    .before = STR("b"),
+	    .after = STR("a"),
+	    .n_names = 1,
+	    .n_uses = 2,
+	    .names = &name,
+	    .uses = uses};
 	struct arena *a = vec_arena();
 	struct cl_object o = cl_pending_object(a, &p);
 	struct cl_pending p2;
@@ -61,6 +70,15 @@ records_have_their_vectors(void)
 	o = cl_hold_object(a, &h2);
 	CHECK(o.u.record.body.p[3] == 0x70);
 	CHECK(cl_hold_read(a, &o, &h2) && h2.lockable);
+	h2.minor = h2.lockable = false;
+	h2.keeps_keys = true;
+	o = cl_hold_object(a, &h2);
+	CHECK(o.u.record.body.p[3] == (char)0x90 && o.u.record.body.p[4] == 1);
+	CHECK(cl_hold_read(a, &o, &h2) && h2.keeps_keys);
+	h2.awaits_parent = true;
+	o = cl_hold_object(a, &h2);
+	CHECK(o.u.record.body.p[3] == (char)0x90 && o.u.record.body.p[4] == 3);
+	CHECK(cl_hold_read(a, &o, &h2) && h2.awaits_parent);
 }
 
 static void

@@ -68,6 +68,8 @@ gw_rule_bits(enum gw_rule rule, enum gw_party party, uint32_t level)
 		return readers_above(r, level);
 	case GW_WRITERS_NEARBY:
 		return if_awaited(r->written, GW_IS_WRITING);
+	case GW_PARTNERS:
+		return if_awaited(r->locked, GW_NEEDS_PARTNER);
 	case GW_PAST_READERS:
 		return if_awaited(r->read, GW_HAS_ONLY_READ);
 	case GW_UNBARRED_USERS:

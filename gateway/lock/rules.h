@@ -22,6 +22,8 @@ enum gw_party {
 	GW_READERS_ABOVE,
 	/* Under an ancestor or a foreign key's partner: running statements. */
 	GW_WRITERS_NEARBY,
+	/* Under both tables of a foreign key, if one of them is replaced. */
+	GW_PARTNERS,
 	/* These three are for LOCK TABLE, whose barriers find all others. */
 	GW_PAST_READERS,
 	GW_UNBARRED_USERS,

@@ -3,8 +3,7 @@
 #ifndef GATEWAY_LOCK_USE_BITS_H
 #define GATEWAY_LOCK_USE_BITS_H
 
-/* How a session uses a relation. Workers ignore 128, which release 0.5.0 sends.
- */
+/* How a session uses a relation. */
 enum gw_use {
 	GW_HAS_READ = 1,
 	GW_HAS_WRITTEN = 2, /* or has locked rows */
@@ -18,7 +17,12 @@ enum gw_use {
 	/* In an earlier statement. The transaction has neither written nor
 	 * locked the relation, so no node knows it. */
 	GW_HAS_ONLY_READ = 32,
-	GW_MAY_READ_AGAIN = 64,   /* a block reads it without a table lock */
+	GW_MAY_READ_AGAIN = 64, /* a block reads it without a table lock */
+	/* Has written it in a snapshot, or has removed a key of it and the
+	 * letter has this bit for a child too. Release 0.5.0 sends this value
+	 * with another meaning, so it counts only from CL_FEATURE_KEY_HOLDS on.
+	 */
+	GW_NEEDS_PARTNER = 128,
 	GW_WRITES_UNLOCKED = 256, /* by COPY, or in a block without a key */
 	GW_HAS_CHANGED = 512,     /* has written, and not only locked rows */
 	/* As GW_IS_READING, unless the plan has pruned all of the letter's

@@ -6,6 +6,7 @@
 #include "cluster/leases.h"
 #include "cluster/oid.h"
 #include "gateway/lock/objlocks.h"
+#include "gateway/lock/partner_uses.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -29,6 +30,7 @@ struct use {
 	uint32_t oid;
 	struct access read, write, lock;
 	struct access change;      /* as `write`, but without mere row locks */
+	struct access removal;     /* of referenced keys */
 	uint64_t load_statement;   /* the last COPY */
 	uint64_t needed_statement; /* the last one that names it for its rows */
 	bool read_in_block, without_key, overtaken;
@@ -227,12 +229,6 @@ reach_table(const struct gw_stmt *s, const struct cl_table *t, unsigned to)
 }
 
 void
-gw_uses_reach(const struct gw_stmt *s, const struct cl_table *t, bool writes)
-{
-	reach_table(s, t, writes ? GW_TO_WRITE : 0);
-}
-
-void
 gw_uses_lock_rows(const struct gw_stmt *s, const struct cl_table *t)
 {
 	reach_table(s, t, GW_TO_WRITE | GW_TO_LOCK_ROWS);
@@ -250,6 +246,8 @@ gw_uses_withdraw(struct gw_uses *u)
 			x->write.first_portal = 0;
 		if (x->change.first_statement == u->statement)
 			x->change.first_portal = 0;
+		if (x->removal.first_statement == u->statement)
+			x->removal.first_portal = 0;
 		x->read.last_statement = x->write.last_statement = 0;
 		x->change.last_statement = x->load_statement = 0;
 		x->overtaken |= !x->read.first_portal && !x->write.first_portal;
@@ -310,6 +308,8 @@ gw_uses_back(struct gw_uses *u, uint32_t savepoint)
 			x->write = (struct access){0};
 		if (x->change.savepoint >= savepoint)
 			x->change = (struct access){0};
+		if (x->removal.savepoint >= savepoint)
+			x->removal = (struct access){0};
 		if (x->lock.savepoint >= savepoint)
 			x->lock = (struct access){0};
 	}
@@ -408,6 +408,32 @@ spares_locks(unsigned wanted)
 	return wanted & GW_HAS_CHANGED && !(wanted & GW_HAS_WRITTEN);
 }
 
+static bool
+needs_partner(const struct gw_uses *u, const struct use *x,
+    const struct cl_users_get *m, unsigned wanted)
+{
+	return wanted & GW_NEEDS_PARTNER &&
+	       gw_level(u->worker) >= CL_FEATURE_KEY_HOLDS &&
+	       ((x->write.first_portal && u->in_snapshot) ||
+		   (x->removal.first_portal &&
+		       gw_letter_replaces_child(u->worker, m, x->oid) &&
+		       !mutate("key_removal_unawaited")));
+}
+
+/* A statement that could reach the changed table only through a foreign key is
+ * passed if it can restart there (gw_uses_reach_write). */
+static bool
+passes_writer(const struct gw_uses *u, const struct use *x,
+    const struct cl_users_get *m, unsigned wanted)
+{
+	return !(wanted & (GW_HAS_WRITTEN | GW_HAS_CHANGED)) &&
+	       !(x->removal.first_portal &&
+		   x->removal.first_statement == u->statement) &&
+	       (x->change.last_statement != u->statement ||
+		   u->session->stays_restartable(u->arg)) &&
+	       gw_letter_spares_partner(u->worker, m, x->oid, u->in_snapshot);
+}
+
 /* Returns whether the letter waits for the running statement. */
 static bool
 is_running_user(const struct gw_uses *u, const struct use *x,
@@ -421,7 +447,8 @@ is_running_user(const struct gw_uses *u, const struct use *x,
 		return false;
 	return wanted & GW_IS_READING ||
 	       (wanted & GW_IS_WRITING &&
-		   write->last_statement == u->statement) ||
+		   write->last_statement == u->statement &&
+		   !passes_writer(u, x, m, wanted)) ||
 	       (wanted & GW_WRITES_UNLOCKED &&
 		   x->load_statement == u->statement) ||
 	       (wanted & GW_MAY_REACH &&
@@ -500,7 +527,8 @@ is_user(
 
 		if (is_running_user(u, x, m, wanted))
 			out->oid = x->oid;
-		if (!cursor && !(wanted & lasting_uses(u, x)))
+		if (!cursor && !(wanted & lasting_uses(u, x)) &&
+		    !needs_partner(u, x, m, wanted))
 			continue;
 		out->oid = x->oid;
 		out->since = u->transaction;
@@ -697,8 +725,54 @@ gw_uses_reach_read(
 		    "table \"%.*s\" is being changed by another transaction",
 		    STR_FMT(of->name));
 	}
-	gw_uses_reach(s, t, false);
+	reach_table(s, t, 0);
 	return NULL;
+}
+
+/* Counts the closed gates whose owners do not wait for the session. */
+static uint32_t
+gates_passed(const struct gw_uses *u)
+{
+	struct cl_user user;
+	uint32_t n = 0;
+
+	remove_open_gates(u->worker);
+	LIST_FOREACH(at, &u->worker->uses->gates)
+	{
+		const struct gate *g = LIST_ENTRY(at, struct gate, link);
+
+		n += !g->lasting && g->letter.pid != pid_of(u) &&
+		     !is_user(u, &g->letter, &user);
+	}
+	return n;
+}
+
+struct err *
+gw_uses_reach_write(const struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, bool removes_key)
+{
+	struct gw_uses *u = s->view ? s->view->uses : NULL;
+	uint32_t passed = 0;
+	struct use *x;
+
+	if (t->index)
+		t = cl_catalog_table(s->catalog, t->index->table);
+	if (!u || !t || cl_id_is_temp(t->id))
+		return NULL;
+	x = use_of(u, cl_table_oid(t));
+	if (!(removes_key ? x->removal : x->change).first_portal &&
+	    gw_gates_any(u) && u->session->stays_restartable(u->arg) &&
+	    !mutate("passed_writer_ungated"))
+		passed = gates_passed(u);
+	reach_table(s, t, GW_TO_WRITE);
+	if (removes_key)
+		(void)note_access(u, &x->removal);
+	if (!passed || gates_passed(u) >= passed)
+		return NULL;
+	u->gated = x->oid;
+	return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+	    "table \"%.*s\" is being changed by another transaction",
+	    STR_FMT(t->name));
 }
 
 uint32_t

@@ -30,6 +30,8 @@ struct gw_uses_ops {
 	bool (*stores_type)(void *arg, uint32_t id);
 	/* Whether its snapshot must keep the rows of all partitions. */
 	bool (*needs_siblings)(void *arg);
+	/* Whether the running statement can restart until its last write. */
+	bool (*stays_restartable)(void *arg);
 };
 
 /* Lives in `a`, and needs gw_uses_close before that is freed. */
@@ -46,12 +48,14 @@ void gw_uses_enter(
 /* The caller has passed the gates, and has not yielded since. Returns
  * whether the use is new for the outermost statement. */
 bool gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to);
-/* For a table that a statement reaches without naming it. A gate on that table
- * also covers the one that the statement names. */
-void gw_uses_reach(
-    const struct gw_stmt *s, const struct cl_table *t, bool writes);
-/* The same for a table in which it locks a row. */
+/* For a table in which a statement locks a row, perhaps without naming it. A
+ * gate on that table also covers the one that the statement names. */
 void gw_uses_lock_rows(const struct gw_stmt *s, const struct cl_table *t);
+/* The same for one that it writes, or that loses a referenced key. A change may
+ * have passed the statement, so this may return an error for it to restart
+ * after a wait at the gate. */
+struct err *gw_uses_reach_write(const struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, bool removes_key);
 /* The same for a read. A lasting gate covers only its own partition, so this
  * may return an error for the statement to restart after a wait there. */
 struct err *gw_uses_reach_read(

@@ -58,6 +58,39 @@ add_ancestors_and_end(struct origins *o, struct gw_user_wait *w,
 	arena_free(o->arena);
 }
 
+/* Adds the tables whose writes can cascade to the first one. With
+ * `with_searches`, it adds all parents of that one. */
+static void
+add_parents(struct origins *o, bool with_searches)
+{
+	const struct cl_catalog *c = o->catalog;
+	const struct cl_foreign *f;
+
+	for (uint32_t i = 0; i < o->n; i++)
+		for (size_t at = 0;
+		     (f = cl_foreign_of(c, o->tables[i]->id, &at));)
+			if ((!i && with_searches) ||
+			    f->on_delete > CL_RESTRICT ||
+			    f->on_update > CL_RESTRICT)
+				add_origin(o, cl_catalog_table(c, f->parent));
+}
+
+void
+gw_affected_partner(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t, const struct cl_table *replaced_child)
+{
+	struct origins o = origins_of(w->arena, c, t);
+
+	gw_users_add(w, cl_table_oid(t), GW_RULE_ALTERS, GW_WRITERS_NEARBY);
+	gw_users_add(w, cl_table_oid(t), GW_RULE_ALTERS, GW_PARTNERS);
+	if (replaced_child) {
+		gw_users_add(w, cl_table_oid(replaced_child), GW_RULE_ALTERS,
+		    GW_PARTNERS);
+		add_parents(&o, false);
+	}
+	add_ancestors_and_end(&o, w, GW_RULE_ALTERS, GW_WRITERS_NEARBY);
+}
+
 /* A write to a parent may cascade to the table. One to a child locks its rows.
  */
 void
@@ -69,12 +102,7 @@ gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
 	struct origins o = origins_of(w->arena, c, t);
 	const struct cl_foreign *f;
 
-	for (uint32_t i = 0; i < o.n; i++)
-		for (size_t at = 0;
-		     (f = cl_foreign_of(c, o.tables[i]->id, &at));)
-			if (!i || f->on_delete > CL_RESTRICT ||
-			    f->on_update > CL_RESTRICT)
-				add_origin(&o, cl_catalog_table(c, f->parent));
+	add_parents(&o, true);
 	if (!w->spares_locks || !gw_has_level(w->stmt, CL_FEATURE_LOCK_RULES))
 		for (size_t at = 0; (f = cl_foreign_to_rows(c, t->id, &at));)
 			add_origin(&o, cl_catalog_table(c, f->table));

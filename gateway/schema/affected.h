@@ -9,6 +9,11 @@
  */
 void gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *t);
+/* Adds the writers of a table that cannot go on when its foreign key's other
+ * table is replaced. `replaced_child` is that table, or NULL if it is the
+ * parent. */
+void gw_affected_partner(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t, const struct cl_table *replaced_child);
 /* Adds the readers that the rule waits for, also through t's ancestors. */
 void gw_affected_by_rule(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *t, enum gw_rule rule);

@@ -5,12 +5,15 @@
  * row but leaves the versions in its log.  The current leader must know them to
  * accept it, and a later leader finds that its catalog lacks them
  * (storage/raft/elect.c). */
+#include "base/fiber.h"
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
+#include "cluster/hierarchy.h"
 #include "cluster/holders.h"
 #include "cluster/journal.h"
 #include "cluster/shape.h"
 #include "gateway/kv/propose.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/pending_read.h"
@@ -23,6 +26,8 @@ struct telling {
 	const struct cl_table **tables; /* that are still there */
 	uint32_t n;
 	const struct gw_replaced *replaced; /* or NULL */
+	enum cl_announcement after;
+	cl_stamp leased; /* out: the end of the tables' key leases */
 };
 
 static struct cl_cond
@@ -59,6 +64,7 @@ tell_slot(const struct telling *x, const struct cl_table *first, uint32_t slot,
 	    .slot = (uint16_t)slot,
 	    .conds = conds};
 	conds[m->n_conds++] = condition(x, CL_COND_ABSENT, first, span.first);
+	conds->arg = x->after;
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->tables[i]->placement == first->placement)
 			conds[m->n_conds++] = condition(
@@ -91,8 +97,7 @@ groups_to_tell(const struct telling *x, const struct cl_placement *p)
 
 /* *again: a table was changed meanwhile. */
 static struct err *
-tell_placement(
-    const struct telling *x, const struct cl_table *first, bool *again)
+tell_placement(struct telling *x, const struct cl_table *first, bool *again)
 {
 	const struct cl_placement *p =
 	    cl_catalog_placement(x->catalog, first->placement);
@@ -108,8 +113,12 @@ tell_placement(
 	for (uint32_t i = 0; i < n; i++)
 		if (ps[i].err && ps[i].outcome != GW_END_STALE)
 			return ps[i].err;
-	for (uint32_t i = 0; i < n; i++)
+	for (uint32_t i = 0; i < n; i++) {
 		*again |= ps[i].outcome == GW_END_STALE;
+		if (ps[i].outcome == GW_END_APPLIED)
+			x->leased =
+			    cl_stamp_max(x->leased, ps[i].answer->leased);
+	}
 	x->stmt->stale = false;
 	return NULL;
 }
@@ -140,6 +149,29 @@ tell_once(struct telling *x, const uint32_t *ids, uint32_t n, bool *again)
 	return NULL;
 }
 
+/* The caller sets x->stmt, and may set x->replaced and x->after. */
+static struct err *
+tell(struct telling *x, struct arena *a, const uint32_t *ids, uint32_t n)
+{
+	struct err *e = NULL;
+	bool again = true;
+
+	while (again && !e) {
+		struct cl_catalog *held =
+		    cl_catalog_ref(gw_catalog_now(x->stmt->worker->catalog));
+
+		x->arena = arena_new(a, "news");
+		x->catalog = held;
+		cl_catalog_keep(held, x->arena);
+		x->tables = NEW_N(x->arena, const struct cl_table *, n + 1);
+		e = tell_once(x, ids, n, &again);
+		if (e)
+			e = err_copy(a, e);
+		arena_free(x->arena);
+	}
+	return e;
+}
+
 struct err *
 gw_tell_groups(
     struct gw_stmt *s, struct arena *a, const uint32_t *ids, uint32_t n)
@@ -151,25 +183,18 @@ struct err *
 gw_tell_replacement(struct gw_stmt *s, struct arena *a, const uint32_t *ids,
     uint32_t n, const struct gw_replaced *old)
 {
-	struct err *e = NULL;
-	bool again = true;
+	return tell(&(struct telling){.stmt = s, .replaced = old}, a, ids, n);
+}
 
-	while (again && !e) {
-		struct cl_catalog *held =
-		    cl_catalog_ref(gw_catalog_now(s->worker->catalog));
-		struct telling x = {.stmt = s,
-		    .arena = arena_new(a, "news"),
-		    .catalog = held,
-		    .replaced = old};
-
-		cl_catalog_keep(held, x.arena);
-		x.tables = NEW_N(x.arena, const struct cl_table *, n + 1);
-		e = tell_once(&x, ids, n, &again);
-		if (e)
-			e = err_copy(a, e);
-		arena_free(x.arena);
-	}
-	return e;
+/* An announcement changes no row, so a lost reply is a plain failure. */
+static struct err *
+unconfirmed(struct gw_stmt *s, struct arena *a, struct err *e)
+{
+	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
+		return e;
+	TRY(gw_stmt_check(s, a));
+	return gw_stmt_unreached(
+	    s, a, "a shard's leader did not confirm the new constraint");
 }
 
 /* Outside a block the hold may have been exposed before, so other sessions may
@@ -194,15 +219,58 @@ gw_await_writes_of(
 	e = gw_tell_groups(s, a, shared, n_shared);
 	for (uint32_t i = 0; !e && i < n_shared; i++)
 		gw_pending_note_drained(s, shared[i]);
-	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
-		return e;
-	TRY(gw_stmt_check(s, a));
-	return gw_stmt_unreached(
-	    s, a, "a shard's leader did not confirm the new constraint");
+	return unconfirmed(s, a, e);
 }
 
 struct err *
 gw_await_old_writes(struct gw_stmt *s, struct arena *a, uint32_t id)
 {
 	return gw_await_writes_of(s, a, &id, 1);
+}
+
+/* The session's later entries then have timestamps above the leases. The pause
+ * only keeps those from running ahead of the clocks. */
+static struct err *
+outlast_references(struct gw_stmt *s, struct arena *a, uint32_t table)
+{
+	struct telling x = {.stmt = s, .after = CL_AFTER_LOCKS};
+	struct gw_worker *w = s->worker;
+	cl_stamp now;
+
+	TRY(unconfirmed(s, a, tell(&x, a, &table, 1)));
+	now = gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world));
+	if (x.leased > now)
+		(void)fiber_sleep(
+		    w->world, world_mono_us(w->world) +
+				  (CL_STAMP_MS(x.leased - now < CL_KEY_LEASE
+						   ? x.leased - now
+						   : CL_KEY_LEASE) +
+				      1) *
+				      1000);
+	gw_stmt_saw(s, x.leased);
+	gw_stmt_progress(s);
+	return gw_stmt_check(s, a);
+}
+
+/* The writers that go on may have prepared parts for a long time, so the second
+ * announcement does not wait for writes. See model key_hold.pml. */
+struct err *
+gw_await_partners(struct gw_stmt *s, struct arena *a, uint32_t table,
+    const uint32_t *partners, uint32_t n)
+{
+	struct telling x = {.stmt = s, .after = CL_AFTER_REMOVALS};
+	uint32_t *stopped = NEW_N(a, uint32_t, n + 1), n_stopped = 0;
+	uint32_t *passing = NEW_N(a, uint32_t, n + 1), n_passing = 0;
+	size_t at = 0;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (gw_pending_excludes_writers(s, partners[i]))
+			stopped[n_stopped++] = partners[i];
+		else
+			passing[n_passing++] = partners[i];
+	TRY(gw_await_writes_of(s, a, stopped, n_stopped));
+	if (n_passing && !gw_pending_is_new(s, table) &&
+	    cl_foreign_to_rows(gw_catalog_now(s->worker->catalog), table, &at))
+		TRY(outlast_references(s, a, table));
+	return unconfirmed(s, a, tell(&x, a, passing, n_passing));
 }

@@ -1,10 +1,11 @@
 #include "gateway/schema/await_change.h"
 
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/affected.h"
-#include "gateway/schema/pending_change.h"
+#include "gateway/schema/partners.h"
 
 struct search {
 	uint32_t table;
@@ -52,6 +53,23 @@ try_lock(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 	return e;
 }
 
+static void
+add_partners(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t)
+{
+	const struct cl_foreign *f;
+
+	for (size_t at = 0; (f = cl_foreign_of(c, t->id, &at));)
+		gw_affected_partner(w, c, cl_catalog_table(c, f->parent), t);
+	for (size_t at = 0; (f = cl_foreign_to_rows(c, t->id, &at));)
+		if (gw_child_can_pass(c, f->table))
+			gw_affected_partner(
+			    w, c, cl_catalog_table(c, f->table), NULL);
+		else
+			gw_affected_writers(
+			    w, c, cl_catalog_table(c, f->table));
+}
+
 struct err *
 gw_table_is_busy(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool *busy)
@@ -70,6 +88,7 @@ gw_table_is_busy(
 	if (gw_pending_awaits_users(s)) {
 		gw_affected_writers(&w, s->catalog, t);
 		gw_affected_by_rule(&w, s->catalog, t, GW_RULE_MOVES_ROWS);
+		add_partners(&w, s->catalog, t);
 	}
 	*busy = x.blocker.txn || e || gw_users_any(&w);
 	return NULL;

@@ -8,6 +8,7 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/affected.h"
 #include "gateway/schema/ddl_grant.h"
+#include "gateway/schema/partners.h"
 #include "gateway/worker/worker.h"
 #include "sql/partition/tree.h"
 
@@ -84,6 +85,8 @@ mark_passive(const struct gw_change *ch, struct gw_claims *claims)
 		    o->kind == CL_TABLE && old && !o->deleted &&
 		    (manner == GW_DDL_PASSIVE || manner == GW_DDL_UNLOCKED ||
 			changes_only_layouts(ch, o)) &&
+		    !claims->items[i].keeps_keys &&
+		    !claims->items[i].awaits_parent &&
 		    o->u.table.version == old->version &&
 		    o->u.table.placement == old->placement &&
 		    o->u.table.goes_to == old->goes_to &&
@@ -364,6 +367,7 @@ lock_among_users(struct gw_change *ch, const struct gw_claims *claims,
 	if (p->n_undo)
 		w->overtakes = GW_STAKE_TRANSACTION;
 	add_harmed_readers(ch, claims, staged, w);
+	gw_partners_add_users(ch, claims, w);
 	if (manner_of(s) == GW_DDL_CONCURRENT)
 		TRY(prepare_detach(ch, w));
 	TRY(exclude_users(ch, w, gate));
@@ -374,6 +378,15 @@ lock_among_users(struct gw_change *ch, const struct gw_claims *claims,
 		    s, ch->arena, w->tables[i], WORLD_FOREVER));
 	gw_gate_keep(&p->lasting_gate, &later);
 	return NULL;
+}
+
+/* A direct load has found a moment without writers already. */
+static bool
+may_spare_partners(const struct gw_change *ch)
+{
+	return !ch->apart && gw_pending_awaits_users(ch->stmt) &&
+	       manner_of(ch->stmt) != GW_DDL_CONCURRENT &&
+	       !ch->stmt->pending->begins_load;
 }
 
 struct err *
@@ -395,6 +408,7 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 	     hidden;
 
 	mark_passive(ch, claims);
+	gw_partners_mark(ch, claims, offline && may_spare_partners(ch));
 	w.spares_locks = mark_lockable(ch, claims);
 	if (!s->pending || ch->apart)
 		return NULL;

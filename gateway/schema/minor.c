@@ -18,6 +18,22 @@ adds_labels(const struct cl_object *from, const struct cl_object *to)
 	return kept == was->n_labels;
 }
 
+/* Dependents name a type or a routine by its id, and a new one finds the
+ * committed name, as in PostgreSQL. It waits for the new name of a relation. */
+static bool
+has_incidental_name(enum cl_kind kind)
+{
+	return kind == CL_TYPE || kind == CL_ROUTINE;
+}
+
+static bool
+is_renamed(const struct cl_object *was, const struct cl_object *is)
+{
+	return has_incidental_name(is->kind) &&
+	       (cl_object_parent_id(was) != cl_object_parent_id(is) ||
+		   !str_eq(cl_object_label(was), cl_object_label(is)));
+}
+
 /* Returns a copy without the fields that a minor change may set. */
 static const struct cl_object *
 essentials(struct arena *a, const struct cl_object *whole, bool with_labels)
@@ -38,6 +54,12 @@ essentials(struct arena *a, const struct cl_object *whole, bool with_labels)
 	if (cl_kinds[o->kind].acl_at)
 		CL_FIELD(struct str, o, acl_at) = STR_NONE;
 	o->comment = STR_NONE;
+	if (has_incidental_name(o->kind)) {
+		CL_FIELD(struct str, o, name_at) = STR_NONE;
+		CL_FIELD(uint32_t, o, parent_at) = 0;
+		if (cl_kinds[o->kind].key_at)
+			CL_FIELD(struct str, o, key_at) = STR_NONE;
+	}
 	if (!with_labels)
 		o->u.type.n_labels = 0;
 	if (o->kind == CL_TABLE) {
@@ -52,7 +74,8 @@ essentials(struct arena *a, const struct cl_object *whole, bool with_labels)
 static bool
 is_attachment(enum cl_kind kind)
 {
-	return kind == CL_INDEX || kind == CL_FOREIGN || kind == CL_TRIGGER;
+	return kind == CL_INDEX || kind == CL_FOREIGN || kind == CL_TRIGGER ||
+	       kind == CL_STATISTICS;
 }
 
 /* A statement of several steps may begin by holding an object unchanged, to
@@ -74,7 +97,7 @@ is_minor(struct gw_change *ch, const struct gw_claims *claims)
 		if (is->deleted || (!was && !is_attachment(is->kind)))
 			return false;
 		grows = is_attachment(is->kind) || adds_labels(was, is);
-		evident |= grows;
+		evident |= grows || is_renamed(was, is);
 		if (!is_attachment(is->kind) &&
 		    !gw_same_object(ch->own, essentials(ch->own, was, !grows),
 			essentials(ch->own, is, !grows)))
@@ -111,5 +134,6 @@ bool
 gw_tolerates_minor(enum cl_kind dependent, enum cl_kind needed)
 {
 	return needed != CL_TABLE || dependent == CL_VIEW ||
-	       dependent == CL_ROUTINE || dependent == CL_POLICY;
+	       dependent == CL_ROUTINE || dependent == CL_POLICY ||
+	       dependent == CL_TYPE;
 }

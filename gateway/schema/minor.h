@@ -1,6 +1,7 @@
 /* A *minor* change leaves alone all that other definitions can rely on. It sets
- * privileges, comments or storage parameters, adds labels to an enum, or gives
- * a table an index, a trigger or a foreign key. */
+ * privileges, comments or storage parameters, adds labels to an enum, renames
+ * a type or a routine, or gives a table an index, a trigger, a foreign key or
+ * statistics. */
 #ifndef GATEWAY_SCHEMA_MINOR_H
 #define GATEWAY_SCHEMA_MINOR_H
 

@@ -12,6 +12,11 @@ struct gw_claim {
 	bool passive;  /* a table whose writers the change does not concern */
 	bool minor;    /* minor.h */
 	bool lockable; /* as in struct cl_hold */
+	/* It is claimed only because a foreign key links it to a changed table
+	 * (partners.h). */
+	bool partner;
+	bool keeps_keys, awaits_parent; /* as in struct cl_hold */
+	uint32_t replaced_child;        /* with keeps_keys: one such table */
 };
 struct gw_claims {
 	struct gw_claim *items;

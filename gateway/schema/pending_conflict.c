@@ -9,7 +9,7 @@
 #include "cluster/privilege.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/minor.h"
-#include "gateway/schema/pending_change.h"
+#include "gateway/schema/partners.h"
 
 /* ---- what a change claims ---- */
 
@@ -22,43 +22,106 @@ claim(struct arena *a, struct gw_claims *all, const struct cl_object *o)
 	return &all->items[all->n++];
 }
 
-static void
+/* `seen` has the position of each claim, from 1. Returns NULL if the table
+ * needs none. */
+static struct gw_claim *
 claim_table(
     struct gw_change *ch, struct gw_claims *all, struct map *seen, uint32_t id)
 {
 	const struct cl_object *o = cl_find(ch->catalog, CL_TABLE, id);
+	uintptr_t at = (uintptr_t)map_get(seen, MAP_KEY(&id));
 
-	if (!o || cl_id_is_temp(id) || map_get(seen, MAP_KEY(&id)))
-		return;
-	map_put(seen, MAP_KEY(&id), seen);
-	claim(ch->own, all, o);
+	if (!o || cl_id_is_temp(id))
+		return NULL;
+	if (at)
+		return &all->items[at - 1];
+	map_put(seen, MAP_KEY(&id), (void *)((uintptr_t)all->n + 1));
+	return claim(ch->own, all, o);
 }
 
-/* The writers of all partitions of a parent search for its children. */
+/* The writers of all partitions of a parent search for its children. `replaced`
+ * is a child that gets a new table or index, or 0. */
 static void
-claim_parent(
-    struct gw_change *ch, struct gw_claims *all, struct map *seen, uint32_t id)
+claim_parent(struct gw_change *ch, struct gw_claims *all, struct map *seen,
+    uint32_t id, uint32_t replaced)
 {
 	const struct cl_table *t = cl_catalog_table(ch->catalog, id), *part;
+	struct gw_claim *c = claim_table(ch, all, seen, id);
 
-	claim_table(ch, all, seen, id);
+	if (c && replaced) {
+		c->keeps_keys = true;
+		c->replaced_child = replaced;
+	}
 	for (size_t at = 0; t && t->partitioning.strategy &&
 			    (part = cl_child_each(ch->catalog, t, &at));)
-		claim_parent(ch, all, seen, part->id);
+		claim_parent(ch, all, seen, part->id, replaced);
+}
+
+static void
+claim_child(struct gw_change *ch, struct gw_claims *all, struct map *seen,
+    uint32_t id, bool of_replaced)
+{
+	struct gw_claim *c = claim_table(ch, all, seen, id);
+
+	if (c)
+		c->awaits_parent |= of_replaced;
 }
 
 static void
 claim_tables_of(struct gw_change *ch, struct gw_claims *all, struct map *seen,
-    const struct cl_object *o)
+    const struct cl_object *o, enum gw_key_side partner)
 {
 	if (!o || o->deleted)
 		return;
 	if (o->kind == CL_INDEX)
 		claim_table(ch, all, seen, o->u.index.table);
-	if (o->kind == CL_FOREIGN) {
+	if (o->kind == CL_FOREIGN && partner != GW_CHILD_SIDE)
 		claim_table(ch, all, seen, o->u.foreign.table);
-		claim_parent(ch, all, seen, o->u.foreign.parent);
+	if (o->kind == CL_FOREIGN && partner != GW_PARENT_SIDE)
+		claim_parent(ch, all, seen, o->u.foreign.parent, 0);
+}
+
+/* A rewrite holds its partners before it changes any foreign key. */
+static void
+claim_children_of_rewritten(
+    struct gw_change *ch, struct gw_claims *all, struct map *seen, bool passing)
+{
+	const struct cl_foreign *f;
+
+	for (size_t at = 0; ch->rewritten && (f = cl_foreign_to_rows(ch->base,
+						  ch->rewritten, &at));)
+		if (gw_child_can_pass(ch->base, f->table) == passing)
+			claim_child(ch, all, seen, f->table, true);
+}
+
+/* Comes last, so that a table is a partner only if nothing else claims it. The
+ * first `direct` claims are the changed objects. */
+static void
+claim_partners(struct gw_change *ch, struct gw_claims *all, struct map *seen,
+    uint32_t direct)
+{
+	uint32_t first = all->n;
+	const struct cl_foreign *f;
+
+	for (uint32_t i = 0; i < direct; i++) {
+		const struct cl_object *o = all->items[i].after;
+		bool replaces;
+		enum gw_key_side side = gw_partner_side(ch, o, &replaces);
+
+		f = side ? &cl_find(ch->base, CL_FOREIGN, o->id)->u.foreign
+			 : NULL;
+		if (side == GW_PARENT_SIDE)
+			claim_parent(
+			    ch, all, seen, f->parent, replaces ? f->table : 0);
+		else if (side == GW_CHILD_SIDE)
+			claim_child(ch, all, seen, f->table, replaces);
 	}
+	for (size_t at = 0; ch->rewritten &&
+			    (f = cl_foreign_of(ch->base, ch->rewritten, &at));)
+		claim_parent(ch, all, seen, f->parent, ch->rewritten);
+	claim_children_of_rewritten(ch, all, seen, true);
+	for (uint32_t i = first; i < all->n; i++)
+		all->items[i].partner = true;
 }
 
 /* Writers meet only the holds of the tables that get their rows. A block that
@@ -90,6 +153,7 @@ gw_claims_of(struct gw_change *ch)
 	const struct cl_object **changed = cl_ddl_objects(ch->ddl, &n);
 	struct map *seen = map_new(ch->own);
 	struct gw_claims all = {.dropped = map_new(ch->own)};
+	uint32_t direct;
 
 	for (size_t i = 0; i < n; i++) {
 		if (!gw_is_transactional(changed[i]->kind) ||
@@ -98,17 +162,23 @@ gw_claims_of(struct gw_change *ch)
 		claim(ch->own, &all, changed[i])->changed = true;
 		if (changed[i]->deleted)
 			map_put(all.dropped, MAP_KEY(&changed[i]->id), ch);
-		map_put(seen, MAP_KEY(&changed[i]->id), seen);
+		map_put(
+		    seen, MAP_KEY(&changed[i]->id), (void *)(uintptr_t)all.n);
 	}
-	for (uint32_t i = 0, direct = all.n; i < direct; i++) {
+	direct = all.n;
+	for (uint32_t i = 0; i < direct; i++) {
 		const struct cl_object *o = all.items[i].after;
+		enum gw_key_side partner =
+		    gw_partner_side(ch, o, &(bool){false});
 
 		claim_below_renamed(ch, &all, seen, o);
-		claim_tables_of(ch, &all, seen, o);
+		claim_tables_of(ch, &all, seen, o, partner);
 		/* After gw_change_see, ch->catalog lacks a dropped object. */
-		claim_tables_of(
-		    ch, &all, seen, cl_find(ch->stored, o->kind, o->id));
+		claim_tables_of(ch, &all, seen,
+		    cl_find(ch->stored, o->kind, o->id), partner);
 	}
+	claim_children_of_rewritten(ch, &all, seen, false);
+	claim_partners(ch, &all, seen, direct);
 	gw_claims_mark_minor(ch, &all);
 	return all;
 }
@@ -201,7 +271,10 @@ gw_hold_note(struct arena *a, const struct cl_catalog *c,
 	for (uint32_t i = 0; i < n_roles; i++)
 		note_use(a, h, roles[i]);
 	note_acls(a, c, o, h);
-	/* The committed definition has the same needs, and protects them. */
+	/* The committed definition has the same needs, and protects them. Only
+	 * the schema may be another. */
+	if (h->minor && cl_kinds[o->kind].parent == CL_SCHEMA)
+		note_use(a, h, cl_object_parent_id(o));
 	if (h->minor)
 		return;
 	needs = gw_dependencies_needed(a, c, o);

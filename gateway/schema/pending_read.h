@@ -18,4 +18,9 @@ bool gw_pending_excludes_writers(const struct gw_stmt *s, uint32_t table);
 void gw_pending_note_drained(const struct gw_stmt *s, uint32_t table);
 bool gw_pending_is_drained(const struct gw_stmt *s, uint32_t table);
 
+/* Follows the announcement of a table that is being rewritten. Afterwards no
+ * write of its foreign key partners can commit on a check of the old rows. */
+struct err *gw_await_partners(struct gw_stmt *s, struct arena *a,
+    uint32_t table, const uint32_t *partners, uint32_t n);
+
 #endif

@@ -193,6 +193,8 @@ make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 	}
 	h->minor = c->minor;
 	h->lockable = c->lockable;
+	h->keeps_keys = h->passive && (h->keeps_keys || c->keeps_keys);
+	h->awaits_parent = h->passive && (h->awaits_parent || c->awaits_parent);
 	h->dropped = o.deleted;
 	h->after = o.deleted ? STR_NONE : encoded(ch->own, &o);
 	gw_hold_note(ch->own, x->after, &o, h);

@@ -194,11 +194,36 @@ needs_siblings(void *arg)
 		   "serializable") == 0;
 }
 
+/* Whether the statement may have a lasting effect before its last write. */
+static bool
+may_become_final(const struct gw_portal *p)
+{
+	const struct sql_prepared *q = p->plan->prepared;
+
+	return q->has_side_effects ||
+	       (p->session->txn == GW_TXN_IDLE &&
+		   !gw_settings_derived(p->session->settings)
+			->statement_atomicity);
+}
+
+static bool
+stays_restartable(void *arg)
+{
+	const struct gw_session *s = gw_session_of(arg);
+	const struct gw_portal *p = s->nesting.portal;
+	const struct sql_prepared *q = p && p->plan ? p->plan->prepared : NULL;
+
+	return q && !p->run->outer && !s->ops.guesses && !q->utility &&
+	       q->writes && !q->calls_routines && !q->triggers_run_sql &&
+	       !may_become_final(p) && gw_restart_possible(p, GW_CAUSE_GATE);
+}
+
 void
 gw_session_uses_open(struct gw_session *s)
 {
 	static const struct gw_uses_ops ops = {has_cursor_on, has_pruned,
-	    can_restart, waits_early, stores_type, needs_siblings};
+	    can_restart, waits_early, stores_type, needs_siblings,
+	    stays_restartable};
 
 	s->relations = gw_pending_view(s->pending)->uses =
 	    gw_uses_open(s->w, s->arena, &s->ops, &ops, s);
@@ -209,6 +234,7 @@ writes_held_table(
     struct gw_portal *p, const struct cl_catalog *c, const struct sql_need *n)
 {
 	struct gw_session *s = p->session;
+	const struct gw_view *v = gw_pending_view(s->pending);
 
 	for (; n; n = n->next) {
 		const struct cl_table *t = !n->system && need_writes(n)
@@ -219,8 +245,10 @@ writes_held_table(
 		    t ? cl_descendants(p->arena, c, t, &count) : NULL;
 
 		while (count--)
-			if (gw_view_holder(gw_pending_view(s->pending), s->w,
-				p->arena, all[count]->id))
+			if (n->privileges & (CL_UPDATE | CL_DELETE)
+				? gw_view_bars_removal(v, s->w, all[count]->id)
+				: gw_view_holder(
+				      v, s->w, p->arena, all[count]->id) != 0)
 				return true;
 	}
 	return false;
@@ -355,6 +383,41 @@ gw_portal_use_to_read(struct gw_portal *p, const struct cl_catalog *c,
 		reads = n;
 	}
 	return gw_portal_use(p, c, reads, &(bool){0});
+}
+
+struct err *
+gw_portal_meet_partner_holds(struct gw_portal *p)
+{
+	const struct cl_catalog *c = p->plan->catalog;
+
+	if (!cl_pending_any(gw_catalog_now(p->session->w->catalog)) ||
+	    !may_become_final(p))
+		return NULL;
+	for (const struct sql_need *n = p->plan->prepared->needs; n;
+	     n = n->next) {
+		const struct cl_table *t =
+		    !n->system && gw_implied_mode(n) == CL_ROW_EXCLUSIVE
+			? cl_catalog_table(c, n->id)
+			: NULL;
+		uint32_t count = 0;
+		const struct cl_table **all =
+		    t ? cl_descendants(p->arena, c, t, &count) : NULL;
+
+		while (count--) {
+			/* An ordinary hold stops only the writers that reach
+			 * it. */
+			if (gw_view_holder(p->stmt.view, p->stmt.worker,
+				p->arena, all[count]->id))
+				continue;
+			if (n->privileges & (CL_INSERT | CL_UPDATE))
+				TRY(gw_view_may_refer(
+				    &p->stmt, p->arena, all[count]));
+			if (n->privileges & (CL_UPDATE | CL_DELETE))
+				TRY(gw_view_may_remove(
+				    &p->stmt, p->arena, all[count]));
+		}
+	}
+	return NULL;
 }
 
 struct err *

@@ -20,6 +20,9 @@ struct err *gw_portal_use_to_read(struct gw_portal *p,
 /* The same for a sequence that the running statement is about to change. */
 struct err *gw_session_use_sequence(
     struct gw_session *s, struct arena *a, uint32_t oid);
+/* A change that could not restart at its checks of foreign keys fails here, as
+ * gw_view_may_write, if their other table is being replaced. */
+struct err *gw_portal_meet_partner_holds(struct gw_portal *p);
 /* As gw_statement_plan, for Parse and Bind. It waits at gates, so that Execute
  * still finds the columns that the client was told. */
 struct err *gw_statement_plan_for_client(

@@ -7,7 +7,9 @@
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "expr/table.h"
+#include "gateway/kv/propose.h"
 #include "gateway/kv/source.h"
+#include "gateway/lock/uses.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
@@ -101,17 +103,37 @@ note_off(struct gw_row_change *c, const struct cl_foreign *def)
 		c->keys_off = (uint16_t)set;
 }
 
-void
-gw_fence_mark_parent(const struct sql_env *env, const struct cl_table *t,
+struct err *
+gw_fence_mark_parent(struct gw_stmt *s, struct arena *a,
+    const struct sql_env *env, const struct cl_table *t,
     struct gw_row_change *c)
 {
 	uint32_t id = t->index ? t->index->table : t->id;
+	const struct cl_table *parent = cl_catalog_table(env->catalog, id);
 	const struct cl_foreign *def;
+	bool referenced = false;
 
 	c->unfenced = env->replica;
 	for (size_t at = 0; (def = cl_foreign_to_rows(env->catalog, id, &at));)
 		if (def->parent_disabled)
 			note_off(c, def);
+		else
+			referenced |= cl_foreign_key_in(
+					  env->catalog, def, parent) == t->id;
+	if (!referenced || c->unfenced)
+		return NULL;
+	TRY(gw_view_may_remove(s, a, parent));
+	return gw_uses_reach_write(s, a, parent, true);
+}
+
+struct err *
+gw_fence_before_batch(
+    struct gw_stmt *s, struct arena *a, const struct sql_get_req *what)
+{
+	return what->lock.relies && what->lock.strength == SQL_ROW_UPDATE &&
+		       !what->untouched
+		   ? gw_view_may_remove(s, a, what->table)
+		   : NULL;
 }
 
 void
@@ -404,6 +426,36 @@ look_for(const struct gw_fence *f, uint32_t first, struct arena *a, bool *found)
 	return NULL;
 }
 
+/* A change that gives a child table a new id leaves the parent's version alone,
+ * so no node would refuse this commit. But the change has been announced to the
+ * old table's leaders before the new one can get other references. So if the
+ * search may have missed one, its replies have shown a catalog that has the
+ * parent's hold or lacks the old table. See model key_hold.pml. */
+static struct err *
+check_children_current(const struct gw_fence *f, struct arena *a)
+{
+	struct gw_stmt *s = f->stmt;
+	struct gw_catalog *c = s->worker->catalog;
+	const struct sql_foreign *k = NULL;
+
+	if (!mutate("fence_catalog_behind") &&
+	    !gw_catalog_wait(c, gw_catalog_shown(c), s->deadline_us))
+		return gw_stmt_unreached(
+		    s, a, "No node sent the newest catalog.");
+	for (uint32_t i = 0; i < f->n; i++) {
+		if (f->items[i].k == k)
+			continue;
+		k = f->items[i].k;
+		if (!mutate("fence_passes_hold"))
+			TRY(gw_view_may_remove(s, a, k->parent));
+		if (!cl_id_is_temp(k->child->id) &&
+		    !cl_catalog_table(
+			gw_view_now(s->view, s->worker), k->child->id))
+			return gw_propose_stale(s, a);
+	}
+	return NULL;
+}
+
 struct err *
 gw_fence_look(void *fence, struct arena *a, bool *fine)
 {
@@ -418,5 +470,5 @@ gw_fence_look(void *fence, struct arena *a, bool *fine)
 		TRY(look_for(f, i, a, &found));
 	}
 	*fine = !found;
-	return NULL;
+	return f->n && !found ? check_children_current(f, a) : NULL;
 }

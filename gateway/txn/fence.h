@@ -13,13 +13,21 @@
 
 struct gw_fence;
 struct sql_env;
+struct sql_get_req;
 
 /* Set c->unfenced and c->keys_off to the foreign keys that the session ignores
- * now: for deleting a row of t, and for writing one over the change `old`. */
-void gw_fence_mark_parent(const struct sql_env *env, const struct cl_table *t,
+ * now: for deleting a row of t, and for writing one over the change `old`. The
+ * first notes the removal of a referenced key, or fails as gw_view_may_remove.
+ */
+struct err *gw_fence_mark_parent(struct gw_stmt *s, struct arena *a,
+    const struct sql_env *env, const struct cl_table *t,
     struct gw_row_change *c);
 void gw_fence_mark_child(const struct sql_env *env, const struct cl_table *t,
     const struct gw_row_change *old, struct gw_row_change *c);
+/* A statement that is applied in batches locks a parent, and then commits the
+ * deletes of its children. So it has to meet the parent's hold at that lock. */
+struct err *gw_fence_before_batch(
+    struct gw_stmt *s, struct arena *a, const struct sql_get_req *what);
 
 /* Of one write set, in `a`. */
 struct gw_fence *gw_fence_new(struct gw_stmt *s, struct arena *a,

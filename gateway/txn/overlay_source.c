@@ -25,6 +25,7 @@
 #include "gateway/txn/capture_rows.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/exclusion.h"
+#include "gateway/txn/fence.h"
 #include "gateway/txn/guess.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/lock_mark.h"
@@ -252,6 +253,8 @@ get_below(const struct getting *g)
 
 	if (!g->n)
 		return NULL;
+	if (g->os->rules.applied == GW_BATCH_BY_BATCH)
+		TRY(gw_fence_before_batch(g->os->src.stmt, g->arena, g->what));
 	TRY(read_before_lock(g, rows, found));
 	if (g->os->assumes && g->what->lock.stays)
 		assume_found(g, rows, found);

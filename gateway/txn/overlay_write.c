@@ -81,7 +81,7 @@ table_of(struct writing *wr, const struct cl_table *t,
 		TRY(gw_table_register_writer(stmt, wr->arena,
 		    t->index ? t->index->table : t->id, &waited));
 	TRY(may_write(wr, t));
-	gw_uses_reach(stmt, t, true);
+	TRY(gw_uses_reach_write(stmt, wr->arena, t, false));
 	TRY(gw_nested_ddl_adopt(wr->os, wr->arena, wr->w, wr->n, &t));
 	*out = gw_overlay_table(wr->os->overlay, t->id);
 	if (*out && (*out)->t->version != t->version &&
@@ -233,7 +233,7 @@ too_much(const struct writing *wr)
 		: GW_BIT_BY_BIT_HINT);
 }
 
-static void
+static struct err *
 mark_ignored_keys(struct writing *wr, const struct sql_write *w,
     const struct gw_row_change *old, struct gw_row_change *c)
 {
@@ -244,11 +244,13 @@ mark_ignored_keys(struct writing *wr, const struct sql_write *w,
 		c->unfenced = wr->unfenced;
 		c->keys_off = wr->keys_off;
 	} else {
-		gw_fence_mark_parent(wr->os->env, w->table, c);
+		TRY(gw_fence_mark_parent(
+		    wr->os->src.stmt, wr->arena, wr->os->env, w->table, c));
 		wr->asked = w->table;
 		wr->unfenced = c->unfenced;
 		wr->keys_off = c->keys_off;
 	}
+	return NULL;
 }
 
 static bool
@@ -441,7 +443,7 @@ write_one(struct writing *wr, struct sql_write *w)
 		c.same_columns = gw_same_columns(os->src.stmt, w) &
 				 (old ? old->same_columns : UINT32_MAX);
 	c.inserted = old ? old->inserted : w->kind == SQL_INSERT;
-	mark_ignored_keys(wr, w, old, &c);
+	TRY(mark_ignored_keys(wr, w, old, &c));
 	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
 	sql_count_write(&os->src.base, w->key.len + c.value.len);
 	note_large(os, w, old, &c);

@@ -56,9 +56,20 @@ gw_view_now(struct gw_view *v, const struct gw_worker *w)
 	return v->txn ? advance(v, w->view, stored) : shared;
 }
 
+enum access { LOCKING, WRITING, REMOVING_KEYS, REFERRING };
+
+static bool
+forbids(const struct cl_hold *h, enum access what)
+{
+	if (h->passive)
+		return (h->keeps_keys && what == REMOVING_KEYS) ||
+		       (h->awaits_parent && what == REFERRING);
+	return !h->exposed && (what != LOCKING || !h->lockable);
+}
+
 static uint32_t
 holder_against(const struct gw_view *v, const struct gw_worker *w,
-    struct arena *a, uint32_t table, bool writes)
+    struct arena *a, uint32_t table, enum access what)
 {
 	const struct cl_object *o =
 	    cl_find(gw_catalog_now(w->catalog), CL_HOLD, table);
@@ -69,8 +80,7 @@ holder_against(const struct gw_view *v, const struct gw_worker *w,
 	if (!o || !v)
 		return 0;
 	own = arena_new(a, "hold");
-	held = cl_hold_read(own, o, &h) && !h.exposed && !h.passive &&
-	       h.txn != v->txn && (writes || !h.lockable);
+	held = cl_hold_read(own, o, &h) && h.txn != v->txn && forbids(&h, what);
 	arena_free(own);
 	return held ? h.txn : 0;
 }
@@ -79,22 +89,30 @@ uint32_t
 gw_view_holder(const struct gw_view *v, const struct gw_worker *w,
     struct arena *a, uint32_t table)
 {
-	return holder_against(v, w, a, table, true);
+	return holder_against(v, w, a, table, WRITING);
 }
 
 bool
 gw_view_bars_locks(
     const struct gw_view *v, const struct gw_worker *w, uint32_t table)
 {
-	return holder_against(v, w, w->world->arena, table, false) != 0;
+	return holder_against(v, w, w->world->arena, table, LOCKING) != 0;
 }
 
-struct err *
-gw_view_may_write(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+bool
+gw_view_bars_removal(
+    const struct gw_view *v, const struct gw_worker *w, uint32_t table)
+{
+	return holder_against(v, w, w->world->arena, table, REMOVING_KEYS) != 0;
+}
+
+static struct err *
+check_access(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    enum access what)
 {
 	uint32_t table = t->index ? t->index->table : t->id;
 
-	if (!gw_view_holder(s->view, s->worker, a, table))
+	if (!holder_against(s->view, s->worker, a, table, what))
 		return NULL;
 	s->view->blocker =
 	    cl_blocker_at(gw_catalog_now(s->worker->catalog), table);
@@ -104,6 +122,24 @@ gw_view_may_write(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 		"table \"%.*s\" is being changed by another transaction",
 		STR_FMT(t->name)),
 	    "Retry the statement.");
+}
+
+struct err *
+gw_view_may_write(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	return check_access(s, a, t, WRITING);
+}
+
+struct err *
+gw_view_may_remove(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	return check_access(s, a, t, REMOVING_KEYS);
+}
+
+struct err *
+gw_view_may_refer(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	return check_access(s, a, t, REFERRING);
 }
 
 struct cl_blocker

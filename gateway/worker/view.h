@@ -37,9 +37,19 @@ uint32_t gw_view_holder(const struct gw_view *v, const struct gw_worker *w,
 /* Returns whether such a hold also forbids row locks. */
 bool gw_view_bars_locks(
     const struct gw_view *v, const struct gw_worker *w, uint32_t table);
+/* Returns whether any hold forbids the removal of referenced keys. */
+bool gw_view_bars_removal(
+    const struct gw_view *v, const struct gw_worker *w, uint32_t table);
 /* Fails with 40001 if another transaction holds the table against writers. The
  * statement is then stale, and its view names the blocker to wait for. */
 struct err *gw_view_may_write(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* The same for a write that removes a referenced key. */
+struct err *gw_view_may_remove(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* The same for a statement that may add references, and could not restart when
+ * it meets the hold of their parent. */
+struct err *gw_view_may_refer(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t);
 /* Returns that blocker, and clears it. */
 struct cl_blocker gw_view_take_blocker(struct gw_view *v);

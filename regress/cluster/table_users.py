@@ -1,15 +1,14 @@
 #!/usr/bin/python3
 """A schema change waits for the users of its table, which are on another
 gateway here, and fails none of them."""
-import concurrent.futures
 import contextlib
 import io
 import os
 import threading
 
-import psycopg2
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
+from user_sessions import Sessions
 
 SCHEMA = """
     drop schema public cascade; create schema public;
@@ -24,42 +23,11 @@ SCHEMA = """
     create table leaf2 partition of tree for values in (2);
     insert into tree values (1), (2)"""
 COUNT = "select count(*) from t"
-pool = concurrent.futures.ThreadPoolExecutor(8)
-sessions = []
-
-
-class Session:
-    def __init__(self, sql=None, gateway=1):
-        self.cur = cluster.connect(gateway, options="-c statement_timeout=60s").cursor()
-        self.pid = self.cur.connection.get_backend_pid()
-        sessions.append(self)
-        if sql:
-            self.cur.execute(sql)
-
-    def run(self, sql):
-        """Returns the rows, None, or an SQLSTATE."""
-        try:
-            self.cur.execute(sql)
-        except psycopg2.Error as e:
-            return e.pgcode
-        return self.cur.fetchall() if self.cur.description else None
-
-    def blocked(self, sql, by):
-        """Returns the future of a statement once it waits for that session."""
-        result = pool.submit(self.run, sql)
-        wait_for(lambda: result.done() or cluster.query(
-            "select %s = any (pg_blocking_pids(%s))", (by.pid, self.pid))[0][0], 30,
-                 sql + " waits")
-        check(not result.done(), sql, "did not wait:",
-              result.done() and result.result())
-        return result
 
 
 def fresh():
     """Returns a session at the first gateway."""
-    while sessions:
-        sessions.pop().cur.connection.close()
-    return Session(SCHEMA, gateway=0)
+    return sessions.fresh(SCHEMA)
 
 
 @claim
@@ -899,13 +867,20 @@ def refresh_waits_for_a_locked_source_before_it_locks_its_view():
 
 @claim
 def a_definition_and_a_minor_change_of_its_source_pass_each_other():
-    owner, other = fresh(), Session("create type mood as enum ('low')")
+    owner, other = fresh(), Session("""
+        create type mood as enum ('low');
+        create function one() returns int immutable return 1;
+        create table moods (m mood, k int default one())""")
     view = "create view more as select v from other"
     for pair in (("grant select (v) on other to public", view),
                  ("create index on other (v)", view),
                  ("comment on table other is 'x'", view),
                  ("grant select on seen to public", "alter table other add w int"),
-                 ("alter type mood add value 'high'", "create table diary (m mood)")):
+                 ("alter type mood add value 'high'", "create table diary (m mood)"),
+                 ("alter type mood rename to humour", "alter table moods add n int"),
+                 ("alter function one rename to unit", "create index on moods (m)"),
+                 ("create statistics both_columns on id, v from other", view),
+                 ("create index on other (v)", "create type box_of as (o other)")):
         for first, second in pair, pair[::-1]:
             owner.cur.execute("begin;" + first)
             equal((first, other.run("begin; set local lock_timeout = '5s';" + second)),
@@ -914,6 +889,28 @@ def a_definition_and_a_minor_change_of_its_source_pass_each_other():
     owner.run("begin; alter table other drop v; grant select on other to public")
     created = other.blocked(view, by=owner)
     equal((owner.run("commit"), created.result()), (None, "42703"))
+
+
+@claim
+def a_definition_follows_the_rename_of_a_type_or_function_that_it_has_passed():
+    for first in 0, 1:
+        both = fresh(), Session("""
+            create type mood as enum ('low'); create schema aside;
+            create function one() returns int immutable return 1""")
+        both[0].cur.execute("""
+            begin; alter type mood rename to humour;
+            alter function one set schema aside""")
+        both[1].cur.execute("""
+            begin; set local lock_timeout = '20s';
+            create table moods (m mood default 'low'::mood check (m = 'low'::mood),
+                k int default one());
+            create view calm as select one(), 'low'::mood""")
+        dropped = Session().blocked("drop schema aside", both[0])
+        equal((both[first].run("commit"), both[1 - first].run("commit"),
+               dropped.result()), (None, None, "2BP01"))
+        equal(both[0].run("insert into moods default values; table moods union all"
+                          " select mood, one from calm"), [("low", 1)] * 2)
+        both[0].cur.execute("drop schema aside cascade")
 
 
 @claim
@@ -1101,4 +1098,6 @@ def the_users_of_a_frozen_gateway_end_with_its_lease():
 
 
 cluster = Cluster(nodes=1, gateways=2)
+sessions = Sessions(cluster)
+Session, pool = sessions.open, sessions.pool
 main()

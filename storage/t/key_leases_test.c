@@ -88,6 +88,27 @@ a_removal_learns_the_end_of_a_lease(void)
 }
 
 static void
+announcement_body(struct rig *r)
+{
+	struct node_rig *nr = start(r);
+	cl_stamp end = lease(nr);
+
+	CHECK(
+	    end &&
+	    nr_announce(nr, table, parent.slot, CL_AFTER_LOCKS).leased == end);
+	CHECK(!nr_announce(nr, table, parent.slot, CL_AFTER_WRITES).leased);
+	nr_node_stop(nr);
+}
+
+static void
+an_announcement_can_learn_the_end_of_all_leases(void)
+{
+	struct node_rig nr;
+
+	nr_run(&nr, 1, announcement_body);
+}
+
+static void
 term_body(struct rig *r)
 {
 	struct node_rig *nr = start(r);
@@ -167,4 +188,6 @@ CU_MAIN("key_leases",
     {"a_leader_waits_for_leases_before_it_knows_the_level",
 	a_leader_waits_for_leases_before_it_knows_the_level},
     {"no_child_follows_the_search_although_the_clock_is_behind",
-	no_child_follows_the_search_although_the_clock_is_behind})
+	no_child_follows_the_search_although_the_clock_is_behind},
+    {"an_announcement_can_learn_the_end_of_all_leases",
+	an_announcement_can_learn_the_end_of_all_leases})

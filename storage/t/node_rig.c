@@ -338,6 +338,32 @@ nr_do(struct node_rig *nr, const struct nr_op *op, struct cl_proposed *out)
 	return out ? out->outcome : own.outcome;
 }
 
+struct cl_proposed
+nr_announce(struct node_rig *nr, const struct cl_table *t, uint16_t slot,
+    enum cl_announcement after)
+{
+	struct cl_cond conds[2];
+	struct cl_propose m = {.placement = CL_PLACEMENT_DEFAULT,
+	    .slot = slot,
+	    .epoch = 1,
+	    .session = str_of(nr->session, sizeof nr->session),
+	    .sequence = ++nr->sequence,
+	    .send = 1,
+	    .deadline = st_now(nr->node) + CL_STAMP_OF_MS(1000),
+	    .conds = conds,
+	    .n_conds = 2};
+	struct cl_proposed out;
+	struct buf key;
+
+	buf_init(&key, nr->r.arena);
+	cl_key_prefix(&key, t->id, slot);
+	conds[0] = (struct cl_cond){CL_COND_ABSENT, buf_view(&key), after};
+	conds[1] = (struct cl_cond){
+	    CL_COND_SCHEMA, str_of(conds[0].key.p, sizeof t->id), t->version};
+	MUST(!st_propose(nr->node, nr->r.arena, &m, 0, &out));
+	return out;
+}
+
 static struct str
 read_row(struct node_rig *nr, const struct cl_table *t, int64_t id)
 {

@@ -4,6 +4,7 @@
 #define STORAGE_T_NODE_RIG_H
 
 #include "cluster/ddl.h"
+#include "cluster/holders.h"
 #include "expr/table.h"
 #include "storage/read/read.h"
 #include "storage/runtime/node_int.h"
@@ -82,6 +83,10 @@ struct nr_op {
 uint8_t nr_do(
     struct node_rig *nr, const struct nr_op *op, struct cl_proposed *out);
 #define NR_DO(nr, ...) nr_do((nr), &(struct nr_op){__VA_ARGS__}, NULL)
+
+/* Announces the table's schema version to a group, and waits up to a second. */
+struct cl_proposed nr_announce(struct node_rig *nr, const struct cl_table *t,
+    uint16_t slot, enum cl_announcement after);
 
 /* The value of column v, NULL when there is no row. */
 const char *nr_get(struct node_rig *nr, const struct cl_table *t, int64_t id);

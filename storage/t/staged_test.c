@@ -186,6 +186,40 @@ parts_of_all_groups_are_committed_together(void)
 	on_node(whole);
 }
 
+/* One part writes a row, and the next locks it as a parent that goes. */
+static void
+announcements(struct rig *r)
+{
+	const struct cl_table *t;
+	uint16_t slot;
+
+	(void)r;
+	nr_node(&nr);
+	t = nr_table(&nr, "t");
+	nr_key(&nr, t, 1, &slot);
+	for (int locks = 0; locks < 2; locks++) {
+		struct txn x = open_at(t, 1);
+
+		CHECK(prepare(&x, 1, 1, locks ? NULL : "new", 0) == CL_APPLIED);
+		CHECK(nr_announce(&nr, t, slot, CL_AFTER_LOCKS).outcome ==
+		      CL_UNKNOWN);
+		CHECK(nr_announce(&nr, t, slot, CL_AFTER_REMOVALS).outcome ==
+		      (locks ? CL_UNKNOWN : CL_APPLIED));
+		CHECK(nr_announce(&nr, t, slot, CL_AFTER_WRITES).outcome ==
+		      (locks ? CL_APPLIED : CL_UNKNOWN));
+		(void)give_up(&x);
+		CHECK(nr_announce(&nr, t, slot, CL_AFTER_LOCKS).outcome ==
+		      CL_APPLIED);
+	}
+	nr_node_stop(&nr);
+}
+
+static void
+an_announcement_waits_for_the_parts_that_it_names(void)
+{
+	on_node(announcements);
+}
+
 /* The later part counts; conditions are about what was there before. */
 static void
 twice(struct rig *r)
@@ -789,4 +823,6 @@ CU_MAIN("staged",
     {"what_is_prepared_is_listed_until_it_is_settled",
 	what_is_prepared_is_listed_until_it_is_settled},
     {"what_nobody_ends_is_given_up_and_counted",
-	what_nobody_ends_is_given_up_and_counted})
+	what_nobody_ends_is_given_up_and_counted},
+    {"an_announcement_waits_for_the_parts_that_it_names",
+	an_announcement_waits_for_the_parts_that_it_names})

@@ -82,6 +82,29 @@ a_write_that_relies_on_the_key_invalidates_the_token(void)
 	nr_run(&nr, 1, marks_body);
 }
 
+static void
+announcement_body(struct rig *r)
+{
+	struct node_rig *nr = start(r);
+	uint64_t token = watch(nr).stamp;
+
+	CHECK(
+	    nr_announce(nr, table, 0, CL_AFTER_REMOVALS).outcome == CL_APPLIED);
+	CHECK(delete_parent(nr, token) == CL_FALSE);
+	token = watch(nr).stamp;
+	CHECK(nr_announce(nr, table, 0, CL_AFTER_WRITES).outcome == CL_APPLIED);
+	CHECK(delete_parent(nr, token) == CL_APPLIED);
+	nr_node_stop(nr);
+}
+
+static void
+an_announcement_can_invalidate_all_tokens(void)
+{
+	struct node_rig nr;
+
+	nr_run(&nr, 1, announcement_body);
+}
+
 static uint64_t
 slow_flush(void *arg, enum engine_mem_step step, uint64_t lane)
 {
@@ -210,4 +233,6 @@ CU_MAIN("watch",
 	a_write_that_relies_on_the_key_invalidates_the_token},
     {"no_token_is_issued_during_a_write", no_token_is_issued_during_a_write},
     {"a_token_ends_with_its_term", a_token_ends_with_its_term},
-    {"lock_all_takes_all_locks_or_none", lock_all_takes_all_locks_or_none})
+    {"lock_all_takes_all_locks_or_none", lock_all_takes_all_locks_or_none},
+    {"an_announcement_can_invalidate_all_tokens",
+	an_announcement_can_invalidate_all_tokens})

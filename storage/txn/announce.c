@@ -1,9 +1,13 @@
 #include "storage/txn/announce.h"
 
 #include "base/mutate.h"
+#include "cluster/holders.h"
 #include "cluster/key.h"
 #include "storage/state/txns.h"
+#include "storage/txn/key_leases.h"
 #include "storage/txn/settle.h"
+#include "storage/txn/tablelocks.h"
+#include "storage/txn/watch.h"
 
 /* No other proposal asks that the row with the empty key be absent. */
 static bool
@@ -12,6 +16,52 @@ is_announcement(const struct cl_propose *m)
 	return !m->n_writes && m->n_conds > 1 &&
 	       m->conds[0].kind == CL_COND_ABSENT &&
 	       m->conds[0].key.len == CL_KEY_PREFIX;
+}
+
+static bool
+locks_key_of(const struct st_lock_req *r, uint32_t table)
+{
+	for (uint32_t i = 0; i < r->n_runs; i++)
+		if (st_table_of_key(r->runs[i].first) <= table &&
+		    st_table_of_key(r->runs[i].last) >= table)
+			return true;
+	for (uint32_t i = 0; i < r->n; i++)
+		if (st_table_of_key(r->wants[i].key) == table)
+			return true;
+	return false;
+}
+
+/* The key may be that of an index entry, so its table does not matter. */
+static bool
+locks_removed_key(const struct st_lock_req *r)
+{
+	for (uint32_t i = 0; i < r->n_runs; i++)
+		if (r->runs[i].fences)
+			return true;
+	for (uint32_t i = 0; i < r->n; i++)
+		if (!r->wants[i].writes && r->wants[i].lock == CL_ROW_UPDATE)
+			return true;
+	return false;
+}
+
+static const struct st_part *
+oldest_awaited(const struct st_prop *p, struct str table, struct str end)
+{
+	const struct st_txns *txns = p->group->txns;
+	uint64_t after = p->m->conds[0].arg;
+
+	if (after == CL_AFTER_WRITES || mutate("announce_past_locks"))
+		return st_txns_in_range(txns, table, end, NULL, 0);
+	LIST_FOREACH(at, st_txns_parts(txns))
+	{
+		const struct st_part *x = LIST_ENTRY(at, struct st_part, link);
+
+		if (after == CL_AFTER_LOCKS
+			? locks_key_of(&x->locks, st_table_of_key(table))
+			: locks_removed_key(&x->locks))
+			return x;
+	}
+	return NULL;
 }
 
 /* Parts are listed oldest first, so later writers cannot prolong the wait. */
@@ -24,8 +74,7 @@ await_parts(struct st_prop *p, struct str table, cl_stamp upto)
 	while (st_group_leads(g, &p->ballot)) {
 		uint64_t now = world_mono_us(p->node->world);
 		const struct st_part *oldest =
-		    g->txns ? st_txns_in_range(g->txns, table, end, NULL, 0)
-			    : NULL;
+		    g->txns ? oldest_awaited(p, table, end) : NULL;
 		enum wake why;
 
 		if (!oldest || oldest->e.stamp > upto)
@@ -42,6 +91,25 @@ await_parts(struct st_prop *p, struct str table, cl_stamp upto)
 	return false;
 }
 
+static void
+report_leases(struct st_prop *p, uint32_t table)
+{
+	cl_stamp end = st_key_leases_report(
+	    p->node, st_key_leases_table_end(p->group, table));
+
+	if (end > p->out->leased && !mutate("announce_without_leases"))
+		p->out->leased = end;
+}
+
+/* A write that has passed its token is in the log before the announcement. */
+void
+st_announce_begin(struct st_prop *p)
+{
+	if (is_announcement(p->m) && p->m->conds[0].arg == CL_AFTER_REMOVALS &&
+	    !mutate("announce_keeps_tokens"))
+		st_watch_revoke_all(p->node);
+}
+
 void
 st_announce_finish(struct st_prop *p)
 {
@@ -53,8 +121,11 @@ st_announce_finish(struct st_prop *p)
 	for (uint32_t i = 1; i < p->m->n_conds; i++) {
 		const struct cl_cond *c = &p->m->conds[i];
 
-		if (c->kind == CL_COND_SCHEMA &&
-		    !await_parts(p, c->key, upto)) {
+		if (c->kind != CL_COND_SCHEMA)
+			continue;
+		if (p->m->conds[0].arg == CL_AFTER_LOCKS)
+			report_leases(p, st_table_of_key(c->key));
+		if (!await_parts(p, c->key, upto)) {
 			p->out->outcome = CL_UNKNOWN;
 			p->out->leader = p->group->leader;
 			return;

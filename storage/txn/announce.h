@@ -4,6 +4,8 @@
 
 #include "storage/txn/propose_int.h"
 
+/* Precedes the entry of any proposal. */
+void st_announce_begin(struct st_prop *p);
 /* If the applied proposal is an announcement, waits until the parts that were
  * prepared for its tables before it are resolved. They have passed their check
  * of the schema version, and could otherwise commit after the reply. If the

@@ -232,6 +232,13 @@ st_key_leases_end(
 	return g->node->conf.level >= CL_FEATURE_KEY_LEASES ? end : 0;
 }
 
+cl_stamp
+st_key_leases_table_end(const struct st_group *g, uint32_t table)
+{
+	return later(
+	    st_key_leases_end(g, NULL, 0), table_of(g->node, table)->end);
+}
+
 /* A predecessor may have known of the feature level before this node. Until it
  * does too, it only waits for the bound, which older callers cannot decode. */
 cl_stamp

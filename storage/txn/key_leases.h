@@ -20,6 +20,8 @@ struct err *st_key_lease_serve(struct st_node *n, struct arena *a,
  * made sure that none will be granted. */
 cl_stamp st_key_leases_end(
     const struct st_group *g, const struct cl_write *keys, uint32_t n);
+/* The same for all keys of a table. */
+cl_stamp st_key_leases_table_end(const struct st_group *g, uint32_t table);
 /* What a reply may say of that result. */
 cl_stamp st_key_leases_report(const struct st_node *n, cl_stamp end);
 /* In a fiber: does both, and waits for the end, which an adoption may have

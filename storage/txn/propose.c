@@ -1065,6 +1065,7 @@ st_propose(struct st_node *n, struct arena *a, const struct cl_propose *m,
 	if (!st_prop_in_time(&p) || !st_prop_open(&p, catalog))
 		return NULL;
 	st_demand_note_writes(p.group, m->writes, m->n_writes);
+	st_announce_begin(&p);
 	run(&p);
 	st_announce_finish(&p);
 	metric_time(M_NODE_PROPOSE_TIME, world_mono_us(n->world) - from);

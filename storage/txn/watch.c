@@ -14,9 +14,10 @@
 #define MARKS 16384u
 
 struct st_watches {
-	uint64_t serial; /* of the next WATCH */
-	uint64_t tables; /* that were ever watched, as a set of table_bits */
-	uint64_t *marks; /* `serial` when a write last named the key */
+	uint64_t serial;  /* of the next WATCH */
+	uint64_t revoked; /* the serials below it */
+	uint64_t tables;  /* that were ever watched, as a set of table_bits */
+	uint64_t *marks;  /* `serial` when a write last named the key */
 	struct arena *arena;
 };
 
@@ -126,6 +127,12 @@ st_watch_mark(struct st_node *n, struct arena *a, const struct cl_propose *m)
 			mark(w, own, m->writes[i].key);
 }
 
+void
+st_watch_revoke_all(struct st_node *n)
+{
+	n->rowlocks->watches->revoked = n->rowlocks->watches->serial;
+}
+
 static bool
 is_valid(const struct st_watches *w, const struct st_group *g,
     const struct cl_cond *c)
@@ -134,8 +141,8 @@ is_valid(const struct st_watches *w, const struct st_group *g,
 
 	if (token_of(g, serial) != c->arg)
 		return mutate("watch_any_term");
-	return serial < w->serial && (w->tables & table_bit(c->key)) &&
-	       *mark_of(w, c->key) <= serial;
+	return serial >= w->revoked && serial < w->serial &&
+	       (w->tables & table_bit(c->key)) && *mark_of(w, c->key) <= serial;
 }
 
 bool

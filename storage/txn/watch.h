@@ -20,6 +20,8 @@ void st_watch_serve(struct st_node *n, const struct cl_watch *m,
  * for its key locks before it yields. */
 void st_watch_mark(
     struct st_node *n, struct arena *a, const struct cl_propose *m);
+/* Invalidates every token that the node has issued. */
+void st_watch_revoke_all(struct st_node *n);
 /* Returns whether the proposal's CL_COND_WATCHED preconditions hold. The
  * proposal has its key locks. */
 bool st_watch_holds(struct st_prop *p);

@@ -11,6 +11,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/routine/maintenance.h"
 #include "gateway/schema/pending_int.h"
+#include "gateway/schema/pending_read.h"
 #include "gateway/schema/renumber.h"
 #include "gateway/txn/temp.h"
 #include "sql/constraint/exclusion.h"
@@ -19,15 +20,20 @@
 #include "sql/define/computed.h"
 #include "sql/partition/tree.h"
 
+struct id_list {
+	uint32_t *ids;
+	uint32_t n, cap;
+};
+
 struct running {
 	struct gw_stmt *stmt;
 	struct gw_task *task;
 	struct gw_rewrite *r;
-	bool created;   /* the new table */
-	bool online;    /* writers go on during the first pass */
-	uint32_t *held; /* tables whose writers wait */
-	uint32_t n_held, held_cap;
-	struct sql_env env; /* with the catalog after the last change */
+	bool created;            /* the new table */
+	bool online;             /* writers go on during the first pass */
+	struct id_list held;     /* tables whose writers wait */
+	struct id_list partners; /* by foreign keys whose values stay */
+	struct sql_env env;      /* with the catalog after the last change */
 	struct gw_pinned_table pin;
 };
 
@@ -84,21 +90,56 @@ find_old(
 	    ch->stmt->stale ? "changed" : "dropped");
 }
 
+/* Returns false if the list has the id already. */
+static bool
+add_id(struct arena *a, struct id_list *l, uint32_t id)
+{
+	for (uint32_t i = 0; i < l->n; i++)
+		if (l->ids[i] == id)
+			return false;
+	l->ids = arena_more(a, l->ids, l->n, &l->cap, sizeof id);
+	l->ids[l->n++] = id;
+	return true;
+}
+
 static void
 hold(struct gw_change *ch, struct running *x, struct cl_object table)
 {
-	for (uint32_t i = 0; i < x->n_held; i++)
-		if (x->held[i] == table.id)
-			return;
-	x->held = arena_more(
-	    x->r->arena, x->held, x->n_held, &x->held_cap, sizeof *x->held);
-	x->held[x->n_held++] = table.id;
+	if (!add_id(x->r->arena, &x->held, table.id))
+		return;
 	table.u.table.version++;
 	cl_ddl_replace(ch->ddl, &table);
 }
 
-/* Parents and children are held too: their writers must not check a foreign key
- * against the old rows once the new ones can change. */
+/* Whether the new rows have the old values in the columns of the foreign key. A
+ * partition has other column ids than the parent that the key names. */
+static bool
+keeps_values(const struct cl_catalog *c, const struct gw_rewrite *r,
+    const struct cl_foreign *f)
+{
+	bool is_child = f->table == r->bound->id;
+	const struct cl_table *named =
+	    cl_catalog_table(c, is_child ? f->table : f->parent);
+
+	for (uint32_t i = 0; i < f->n_columns; i++) {
+		const struct cl_column *column = cl_table_column_id(
+		    named, is_child ? f->columns[i] : f->refs[i]);
+		struct gw_rewrite_value v;
+
+		column =
+		    column ? cl_table_column(r->bound, column->name) : NULL;
+		if (!column)
+			return false;
+		v = gw_rewrite_value_of(r, column->id);
+		if (v.expr || v.requested)
+			return false;
+	}
+	return true;
+}
+
+/* The writers of parents and children must not check a foreign key against the
+ * old rows once the new ones can change. If the key's values stay, gw_claims_of
+ * gives those tables weaker holds (schema/partners.h). */
 static void
 hold_writers(
     struct gw_change *ch, struct running *x, const struct cl_object *old)
@@ -108,16 +149,24 @@ hold_writers(
 
 	ch->rewritten = old->id;
 	ch->copy = x->r->id;
-	x->n_held = 0;
+	x->held.n = x->partners.n = 0;
 	hold(ch, x, *old);
 	while ((f = next_foreign(ch->catalog, &it))) {
 		uint32_t n, other = f->table == old->id ? f->parent : f->table;
 		const struct cl_table **all = sql_part_tables(ch->own,
 		    ch->catalog, cl_catalog_table(ch->catalog, other), &n);
+		bool spared = gw_has_level(x->stmt, CL_FEATURE_KEY_HOLDS) &&
+			      !cl_id_is_temp(old->id) &&
+			      keeps_values(ch->catalog, x->r, f);
 
 		for (uint32_t i = 0; i < n; i++)
-			hold(
-			    ch, x, *cl_find(ch->catalog, CL_TABLE, all[i]->id));
+			if (spared)
+				(void)add_id(
+				    x->r->arena, &x->partners, all[i]->id);
+			else
+				hold(ch, x,
+				    *cl_find(
+					ch->catalog, CL_TABLE, all[i]->id));
 	}
 }
 
@@ -155,10 +204,11 @@ decide_hold(struct gw_change *ch, void *arg)
 static struct err *
 await_writes(struct running *x)
 {
-	return mutate("rewrite_unannounced")
-		   ? NULL
-		   : gw_await_writes_of(
-			 x->stmt, x->r->arena, x->held, x->n_held);
+	if (mutate("rewrite_unannounced"))
+		return NULL;
+	TRY(gw_await_writes_of(x->stmt, x->r->arena, x->held.ids, x->held.n));
+	return gw_await_partners(x->stmt, x->r->arena, x->r->bound->id,
+	    x->partners.ids, x->partners.n);
 }
 
 static struct err *

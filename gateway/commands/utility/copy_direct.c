@@ -44,6 +44,7 @@ struct gw_direct_copy {
 	/* The table and its foreign key partners, as far as others see them. */
 	const struct cl_table **shared;
 	uint32_t n_shared, cap_shared;
+	bool has_passing; /* a partner that is left out of those */
 	/* Of the buffer, for the next attempt. 0: only without room. */
 	size_t due_bytes;
 	size_t excess; /* gw_overlay_excess at the last step */
@@ -113,6 +114,25 @@ add_shared(struct gw_direct_copy *c, uint32_t id)
 	return true;
 }
 
+/* An earlier change of the transaction may have given the partner a passive
+ * hold that suffices. The writers that have passed it may be waiting for the
+ * table, so there would be no moment without them. */
+static bool
+add_partner(struct gw_direct_copy *c, uint32_t id, bool is_parent)
+{
+	const struct gw_stmt *s = &c->p->stmt;
+	const struct cl_table *t = cl_catalog_table(c->p->env.catalog, id);
+	struct cl_hold h;
+
+	if (!t || t->partitioning.strategy ||
+	    !cl_hold_read(c->p->arena,
+		cl_find(gw_catalog_now(s->worker->catalog), CL_HOLD, id), &h) ||
+	    h.txn != s->view->txn ||
+	    !(is_parent ? h.keeps_keys : h.awaits_parent))
+		return add_shared(c, id);
+	return c->has_passing = true;
+}
+
 /* A foreign key is checked for the whole table when the load ends, so it must
  * be due then, and hold for the old rows. */
 static bool
@@ -128,10 +148,10 @@ add_tables(struct gw_direct_copy *c)
 		return false;
 	for (size_t at = 0; (f = cl_foreign_of(env->catalog, id, &at));)
 		if (f->deferrable || !f->validated || f->child_disabled ||
-		    replica || !add_shared(c, f->parent))
+		    replica || !add_partner(c, f->parent, true))
 			return false;
 	for (size_t at = 0; (f = cl_foreign_to_rows(env->catalog, id, &at));)
-		if (!add_shared(c, f->table))
+		if (!add_partner(c, f->table, false))
 			return false;
 	return true;
 }
@@ -179,7 +199,8 @@ gw_direct_copy_new(struct gw_portal *p, const struct cl_table *t,
 	    !add_tables(c))
 		return NULL;
 	/* The new table would have rows that the snapshot must not see. */
-	if (c->n_shared && gw_settings_derived(settings)->serializable)
+	if ((c->n_shared || c->has_passing) &&
+	    gw_settings_derived(settings)->serializable)
 		return NULL;
 	/* A direct load cannot follow a routine that gains effects, so with
 	 * routines it must be asked for, or be the only way to succeed. */
@@ -520,7 +541,7 @@ gw_direct_copy_step(struct gw_direct_copy *c, struct sql_inserter **in)
 
 /* ---- the end ---- */
 
-/* The rewrite holds the parents, so none can go before the commit. */
+/* The rewrite holds the parents' keys, so none can go before the commit. */
 static struct err *
 check_foreign_keys(struct gw_direct_copy *c)
 {

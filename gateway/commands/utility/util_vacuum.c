@@ -6,7 +6,7 @@
 #include "cluster/oid.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/commands/table/cluster_table.h"
-#include "gateway/commands/table/rewrite.h"
+#include "gateway/commands/table/rewrite_int.h"
 #include "gateway/commands/utility/util_analyze.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/kv/source.h"
@@ -20,7 +20,11 @@
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/usage.h"
+#include "sql/define/computed.h"
 #include "sql/partition/tree.h"
+
+/* With SKIP_LOCKED, a rewrite waits so long for users that come during it. */
+#define LATE_USERS_US 1000000u
 
 static struct err *
 check_options(struct gw_portal *p, const struct sql_vacuum *v)
@@ -85,6 +89,57 @@ count_vacuum(struct gw_portal *p, const struct cl_table *t, bool full)
 		    world_wall_us(p->stmt.worker->world));
 }
 
+/* An indexed function that runs SQL starts a block, which then commits this
+ * table and the remaining ones. */
+static struct err *
+run_rewrite(struct gw_portal *p, struct arena *a, const struct sql_env *env,
+    const struct cl_table *t)
+{
+	struct gw_rewrite *r = gw_rewrite_new(a, env, t);
+	uint32_t id;
+	struct err *e;
+
+	gw_rewrite_force(r);
+	e = gw_rewrite_run(&p->stmt, r, &id);
+	return gw_txn_info(p->session).in_block
+		   ? e
+		   : gw_pending_commit_alone(&p->stmt, a, e);
+}
+
+static bool
+may_end_in_block(
+    struct gw_portal *p, const struct cl_catalog *c, uint32_t table)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(c, table, &at));)
+		if (sql_index_is_computed(x) || gw_index_calls_routine(x))
+			return true;
+	return gw_txn_info(p->session).in_block;
+}
+
+/* Writers go on during the copy, so a user can come after the test. The rewrite
+ * is then undone, unless it is part of a block. */
+static struct err *
+rewrite_unless_busy(struct gw_portal *p, struct arena *a,
+    const struct sql_env *env, const struct cl_table *t, bool *busy)
+{
+	uint64_t timeout_us = p->stmt.lock_timeout_us;
+	struct err *e;
+
+	TRY(gw_table_is_busy(&p->stmt, a, t, busy));
+	if (*busy)
+		return NULL;
+	if (may_end_in_block(p, env->catalog, t->id))
+		return run_rewrite(p, a, env, t);
+	if (!timeout_us || timeout_us > LATE_USERS_US)
+		p->stmt.lock_timeout_us = LATE_USERS_US;
+	e = run_rewrite(p, a, env, t);
+	p->stmt.lock_timeout_us = timeout_us;
+	*busy = err_is(e, ERRCODE_LOCK_NOT_AVAILABLE);
+	return *busy ? NULL : e;
+}
+
 /* Each table has a transaction of its own, so that its writers and the purge of
  * its old rows do not wait for the tables after it. `table` is gone if the
  * statement has rewritten it already. *busy: SKIP_LOCKED has skipped it. */
@@ -101,17 +156,9 @@ rewrite(struct gw_portal *p, uint32_t table, bool *busy)
 	env.catalog = c;
 	*busy = false;
 	if (t && gw_maintenance_option(p, "skip_locked"))
-		e = gw_table_is_busy(&p->stmt, a, t, busy);
-	if (t && !e && !*busy) {
-		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
-
-		gw_rewrite_force(r);
-		e = gw_rewrite_run(&p->stmt, r, &table);
-		/* An indexed function that runs SQL starts a block, which then
-		 * commits this table and the remaining ones. */
-		if (!gw_txn_info(p->session).in_block)
-			e = gw_pending_commit_alone(&p->stmt, a, e);
-	}
+		e = rewrite_unless_busy(p, a, &env, t, busy);
+	else if (t)
+		e = run_rewrite(p, a, &env, t);
 	e = e ? err_copy(p->arena, e) : NULL;
 	arena_free(a);
 	return e;

@@ -6,6 +6,9 @@
 #include "gateway/session/internal.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/txn/txn_nested.h"
+#include "gateway/worker/view.h"
+
+#define REBINDS_MAX 8u /* of the checks, without a wait in between */
 
 struct sql_deferred *
 gw_deferred_of(struct gw_session *s)
@@ -21,6 +24,36 @@ gw_deferred_of(struct gw_session *s)
 	return s->deferred;
 }
 
+/* The checks name their constraints by OID. So if a parent is replaced, they
+ * wait for that change, and run again with the new catalog. */
+static struct err *
+run_checks(struct gw_session *s, struct gw_portal *p, uint32_t constraint)
+{
+	for (unsigned tries = 1;; tries++) {
+		struct sql_source *src = gw_txn_source(s, p, true);
+		struct gw_txn_mark mark = gw_txn_mark(s);
+		struct err *e = sql_deferred_run(
+		    s->deferred, p->arena, &p->env, src, constraint);
+		struct cl_blocker blocker;
+		struct cl_catalog *now;
+
+		if (!e || !p->stmt.stale || p->run->call_spent ||
+		    tries == REBINDS_MAX)
+			return e;
+		gw_txn_cut(s, &mark);
+		p->stmt.stale = false;
+		blocker = gw_view_take_blocker(gw_pending_view(s->pending));
+		if (blocker.txn) {
+			TRY(gw_pending_await(&p->stmt, p->arena, blocker));
+			tries = 0;
+		}
+		(void)gw_catalog_confirm(s->w->catalog, p->stmt.deadline_us);
+		now = cl_catalog_ref(gw_txn_catalog(s));
+		cl_catalog_keep(now, p->arena);
+		p->stmt.catalog = p->env.catalog = now;
+	}
+}
+
 struct err *
 gw_deferred_check(
     struct gw_session *s, struct gw_portal *p, uint32_t constraint)
@@ -28,6 +61,8 @@ gw_deferred_check(
 	struct sql_deferred_reader r;
 	struct sql_deferred_check first;
 	struct gw_snapshot *own = p->stmt.snapshot;
+	const struct cl_catalog *bound = p->stmt.catalog,
+				*planned = p->env.catalog;
 	struct err *e;
 
 	if (!sql_deferred_mark(s->deferred))
@@ -38,9 +73,10 @@ gw_deferred_check(
 		return NULL;
 	/* The checks compare the newest rows with the block's snapshot. */
 	p->stmt.snapshot = s->snapshot;
-	e = sql_deferred_run(s->deferred, p->arena, &p->env,
-	    gw_txn_source(s, p, true), constraint);
+	e = run_checks(s, p, constraint);
 	p->stmt.snapshot = own;
+	p->stmt.catalog = bound;
+	p->env.catalog = planned;
 	return e;
 }
 

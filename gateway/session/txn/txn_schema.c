@@ -223,7 +223,7 @@ gw_txn_schema_copy(struct gw_portal *p, bool *waited)
 	all = sql_part_tables(p->arena, p->env.catalog, &o->u.table, &n);
 	for (uint32_t i = 0; i < n; i++)
 		if (!all[i]->partitioning.strategy)
-			TRY(gw_view_may_write(&p->stmt, p->arena, all[i]));
+			TRY(gw_view_may_refer(&p->stmt, p->arena, all[i]));
 	for (uint32_t i = 0; i < n; i++)
 		if (!all[i]->partitioning.strategy &&
 		    !mutate("copy_unregistered"))

@@ -1,0 +1,45 @@
+#include "gateway/lock/partner_uses.h"
+
+#include "cluster/hierarchy.h"
+#include "cluster/oid.h"
+#include "gateway/worker/view.h"
+#include "gateway/worker/worker.h"
+
+bool
+gw_letter_replaces_child(
+    const struct gw_worker *w, const struct cl_users_get *m, uint32_t oid)
+{
+	const struct cl_catalog *c = gw_view_now(w->view, w);
+	const struct cl_table *t = cl_table_by_oid(c, oid);
+	const struct cl_foreign *f;
+
+	for (size_t at = 0; t && (f = cl_foreign_to_rows(c, t->id, &at));) {
+		const struct cl_table *child = cl_catalog_table(c, f->table);
+
+		if (child && child != t &&
+		    gw_uses_wanted(m, cl_table_oid(child)) & GW_NEEDS_PARTNER)
+			return true;
+	}
+	return false;
+}
+
+bool
+gw_letter_spares_partner(const struct gw_worker *w,
+    const struct cl_users_get *m, uint32_t oid, bool in_snapshot)
+{
+	const struct cl_catalog *c = gw_view_now(w->view, w);
+	const struct cl_table *t = cl_table_by_oid(c, oid);
+
+	for (uint32_t i = 0; t && i < m->n_relations; i++) {
+		const struct cl_relation_uses *r = &m->relations[i];
+		const struct cl_table *changed;
+
+		if (!(r->uses & ~(GW_IS_WRITING | GW_NEEDS_PARTNER)))
+			continue;
+		changed = cl_table_by_oid(c, r->oid);
+		if (!changed || cl_descends_from(c, changed, t) ||
+		    (in_snapshot && r->uses & GW_BREAKS_CURSORS))
+			return false;
+	}
+	return t != NULL;
+}

@@ -1,0 +1,16 @@
+/* What a letter about users (uses.h) means for a table that a foreign key links
+ * to the changed ones. Nothing here yields. */
+#ifndef GATEWAY_LOCK_PARTNER_USES_H
+#define GATEWAY_LOCK_PARTNER_USES_H
+
+#include "gateway/lock/uses.h"
+
+/* Returns whether a table that refers to this one has GW_NEEDS_PARTNER. */
+bool gw_letter_replaces_child(
+    const struct gw_worker *w, const struct cl_users_get *m, uint32_t oid);
+/* Returns whether a writer of this table can reach the changed ones only
+ * through a foreign key, and would still find their rows after a restart. */
+bool gw_letter_spares_partner(const struct gw_worker *w,
+    const struct cl_users_get *m, uint32_t oid, bool in_snapshot);
+
+#endif

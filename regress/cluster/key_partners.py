@@ -1,0 +1,215 @@
+#!/usr/bin/python3
+"""A schema change lets the writers of its table's foreign key partners pass, unless
+they check the key. They are on another gateway here."""
+import io
+import os
+import threading
+
+from lib import Cluster, main
+from claims import check, claim, equal
+from user_sessions import Sessions
+
+SCHEMA = """
+    drop schema public cascade; create schema public;
+    create table other (id int primary key, v int);
+    create table child (id int primary key, v int,
+        other int constraint fk references other on delete cascade);
+    insert into other values (1, 0), (2, 0); insert into child values (1, 0, 1)"""
+PARENT_REWRITE = "alter table other alter v type bigint"
+
+
+def fresh():
+    return sessions.fresh(SCHEMA)
+
+
+@claim
+def a_replaced_child_stops_only_the_removal_of_parents():
+    for change in "truncate child", "alter table child alter v type bigint":
+        for later in ("select", "reindex table child",
+                      "alter table child disable trigger all",
+                      "alter table child alter constraint fk deferrable",
+                      "alter table child rename constraint fk to renamed",
+                      "set local skaidb.ddl_wait = '1ms'; truncate child"):
+            owner, writer, deleter = fresh(), Session(), Session()
+            writer.cur.execute("begin; insert into other values (3, 0)")
+            owner.cur.execute("begin;" + change)
+            added = writer.blocked("insert into child values (3, 0, 3); commit", owner)
+            deleted = deleter.blocked("delete from other where id = 2", owner)
+            equal((owner.run(later + "; commit"), added.result(), deleted.result()),
+                  (None, None, None), (change, later))
+            equal(owner.run("select id from other order by id"), [(1,), (3,)])
+
+
+@claim
+def a_rewrite_of_a_child_waits_for_transactions_that_need_its_rows():
+    for first in ("begin; delete from other where id = 2",
+                  "begin isolation level repeatable read; update other set v = 1"):
+        owner, writer = fresh(), Session()
+        writer.cur.execute(first)
+        done = owner.blocked("vacuum full child", writer)
+        equal((writer.run("delete from other where id = 1; commit"), done.result(),
+               owner.run("table child")), (None, None, []), first)
+
+
+@claim
+def a_cascade_in_batches_waits_before_its_first_one():
+    owner, deleter = fresh(), Session("set skaidb.statement_atomicity = off")
+    owner.cur.execute("""
+        create table many (id int primary key,
+            other int references other on delete cascade);
+        insert into many select generate_series(1, 3500), 2""")
+    owner.cur.execute("begin; truncate child")
+    done = deleter.blocked("delete from other where id = 2", owner)
+    equal((owner.run("select count(*) from many"), owner.run("commit"), done.result(),
+           owner.run("select count(*) from many")), ([(3500,)], None, None, [(0,)]))
+
+
+@claim
+def a_replaced_parent_stops_only_the_checks_of_its_children():
+    for later in ("select", "alter table other alter v type numeric",
+                  "reindex table other", "alter table other disable trigger all"):
+        owner, writer, adder = fresh(), Session(), Session()
+        writer.cur.execute("begin; update child set v = 1")
+        owner.cur.execute(f"begin; {PARENT_REWRITE}; delete from other where id = 2")
+        equal(adder.run("insert into child values (2, 0, null)"), None)
+        added = writer.blocked("insert into child values (3, 0, 1); commit", owner)
+        orphan = adder.blocked("insert into child values (4, 0, 2)", owner)
+        equal((owner.run(later + "; commit"), added.result(), orphan.result()),
+              (None, None, "23503"), later)
+        equal(owner.run("select id, v from child order by 1"), [(1, 1), (2, 0), (3, 0)])
+
+
+@claim
+def a_change_of_the_key_or_a_unique_parent_key_stops_the_children():
+    for setup, change in (
+            ("select", "alter table other alter id type bigint"),
+            ("create unique index on other (id, v); alter table child"
+             " add foreign key (other, v) references other (id, v)",
+             "alter table other add w float default random()")):
+        owner = fresh()
+        owner.cur.execute(setup)
+        owner.cur.execute("begin;" + change)
+        done = Session().blocked("delete from child", owner)
+        equal((owner.run("commit"), done.result()), (None, None), change)
+
+
+@claim
+def a_rewrite_of_a_parent_waits_for_the_snapshots_that_write_a_child():
+    owner = fresh()
+    writer = Session("begin isolation level repeatable read; update child set v = 1")
+    done = owner.blocked(PARENT_REWRITE, writer)
+    equal((writer.run("insert into child values (2, 0, 2); commit"), done.result()),
+          (None, None))
+
+
+@claim
+def a_deferred_check_follows_a_replaced_parent():
+    for commits_first in False, True:
+        for key, wanted in (1, None), (2, "23503"):
+            owner = fresh()
+            owner.cur.execute(
+                "alter table child alter constraint fk deferrable initially deferred")
+            writer = Session(f"begin; insert into child values (2, 0, {key})")
+            owner.cur.execute(
+                f"begin; {PARENT_REWRITE}; delete from other where id = 2")
+            done = None if commits_first else writer.blocked("commit", owner)
+            equal(owner.run("commit"), None)
+            equal(done.result() if done else writer.run("commit"), wanted,
+                  (commits_first, key))
+
+
+@claim
+def a_write_that_cannot_restart_waits_before_its_first_row():
+    rows = "select g, 0, case when g > 3400 then 1 end from generate_series(2, 3500) g"
+    for sql in ("insert into child " + rows, "copy child from stdin"):
+        owner, writer = fresh(), Session("set skaidb.statement_atomicity = off")
+        owner.cur.execute("begin;" + PARENT_REWRITE)
+        writer.input = io.StringIO("".join(f"{g}\t0\t1\n" for g in range(2, 3501)))
+        done = writer.blocked(sql, owner)
+        equal((owner.run("commit"), done.result(),
+               owner.run("select count(*) from child")), (None, None, [(3500,)]), sql)
+
+
+@claim
+def a_change_passes_a_statement_that_waits_in_a_partner():
+    for table, waiting, changed, result in (
+            ("child", "update child set other = 2", "other", [(1, 2)]),
+            ("other", "delete from other where id = 1", "child", [])):
+        for change in ("alter table %s add w int", "create index on %s (v)",
+                       "alter table %s alter v type bigint"):
+            owner = fresh()
+            holder = Session(f"begin; select from {table} where id = 1 for update")
+            writer = Session("begin")
+            done = writer.blocked(waiting, holder)
+            owner.cur.execute("begin; set local lock_timeout = '20s'")
+            equal(owner.run(change % changed), None, (waiting, change))
+            equal((holder.run("commit"), owner.run("commit"), done.result(),
+                   writer.run("commit"), owner.run("select id, other from child")),
+                  (None, None, None, None, result), (waiting, change))
+
+
+@claim
+def cascades_and_checks_survive_a_series_of_changes():
+    owner, stop = fresh(), threading.Event()
+
+    def work(session, key):
+        while not stop.is_set():
+            for sql in (f"insert into other values ({key}, 0)",
+                        f"insert into child values ({key}, 0, {key})",
+                        f"begin; update child set v = v + 1 where id = {key}; commit",
+                        f"begin; delete from other where id = {key}; commit"):
+                if error := session.run(sql):
+                    session.run("rollback")
+                    return sql, error
+        return None
+
+    workers = [sessions.pool.submit(work, Session(), key) for key in (10, 11, 12)]
+    try:
+        for n in range(8):
+            for table in "child", "other":
+                for change in (f"create index on {table} (v)",
+                               f"alter table {table} alter v type"
+                               f" {('bigint', 'int')[n % 2]}"):
+                    equal(owner.run(f"begin; {change}; commit" if n & 2 else change),
+                          None, change)
+    finally:
+        stop.set()
+    equal([w.result() for w in workers], [None] * 3)
+    equal(owner.run("select id from child"), [(1,)])
+
+
+@claim
+def a_direct_load_starts_beside_a_writer_that_has_passed():
+    file = "select pg_relation_filenode(%r)"
+    for table, first, passed, waiting, tail in (
+            ("child", "truncate child", "insert into other values (3, 0)",
+             "insert into child values (3, 0, 3)", "\t2"),
+            ("other", PARENT_REWRITE, "update child set v = 1",
+             "insert into child values (3, 0, 100)", "")):
+        owner, writer = fresh(), Session("begin;" + passed)
+        owner.cur.execute(f"set skaidb.direct_load_size = '64kB'; begin; {first}")
+        done = writer.blocked(waiting + "; commit", owner)
+        before = owner.run(file % table)
+        owner.input = io.StringIO(
+            "".join(f"{g}\t0{tail}\n" for g in range(100, 40100)))
+        equal(owner.run(f"copy {table} from stdin"), None, table)
+        check(owner.run(file % table) != before, table, "was not loaded directly")
+        equal((owner.run("commit"), done.result()), (None, None), table)
+
+
+@claim
+def vacuum_full_skips_a_table_whose_partner_needs_its_rows():
+    file = "select pg_relation_filenode('child')"
+    for use, skips in (("update other set v = 1", False),
+                       ("delete from other where id = 2", True)):
+        owner, user = fresh(), Session("begin;" + use)
+        before = owner.run(file)
+        equal((owner.run("vacuum (full, skip_locked) child"), owner.run(file) == before,
+               user.run("commit")), (None, skips, None), use)
+
+
+os.environ["SKAIDB_INSERT_BATCH"] = "256kB"
+cluster = Cluster(nodes=1, gateways=2)
+sessions = Sessions(cluster)
+Session = sessions.open
+main()

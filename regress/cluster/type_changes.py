@@ -138,6 +138,23 @@ def a_new_table_is_filled_with_the_fields_of_its_query():
 
 
 @claim
+def triggers_get_the_present_fields_from_an_older_statement():
+    for kind, rows in (("referencing new table n", "select (s).h, s from n"),
+                       ("for each row", "select (new.s).h, new.s")):
+        owner, user, holder = sessions()
+        owner(f"""create table audit (h int, s size);
+            create function note() returns trigger language plpgsql as
+                'begin insert into audit {rows}; return null; end';
+            create trigger note after update on crate {kind} execute function note()""")
+        holder("begin; select from crate where id = 1 for update")
+        state = waiting(user, "begin; update crate set n = 1 where id = 1")
+        owner(*KINDS[0][1:])
+        holder("commit")
+        equal((state.result(), user("select h, s::text from audit")),
+              (None, [(-1, "(-1,)")]))
+
+
+@claim
 def a_cursor_outlasts_a_dropped_field():
     for c, add, drop in KINDS:
         owner, user, _ = sessions()

@@ -35,8 +35,7 @@ struct sql_trigger_data {
 	uint32_t relation; /* the OID of the table or view */
 	struct str schema, name;
 	uint32_t row_type;
-	/* Defines that type, if it is newer than the statement's plan; or NULL.
-	 */
+	/* Defines the fields of all these rows; NULL for a deferred trigger. */
 	const struct cl_catalog *layout;
 	struct val old_row, new_row; /* records of row_type; they may be NULL */
 	uint32_t system_fields;      /* as of sql_trigger_fields */

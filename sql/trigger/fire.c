@@ -108,7 +108,7 @@ new_triggers(struct sql_exec *x, const struct cl_table *t, uint32_t event)
 	ts->table = t;
 	ts->event = event_of(x, cl_table_oid(t), event);
 	ts->data = sql_trigger_data_of(x->env->catalog, t, event);
-	ts->data.layout = x->planned ? x->env->catalog : NULL;
+	ts->data.layout = x->env->catalog;
 	ts->fields = NEW_N(x->arena, uint32_t, t->n_columns + 1);
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (sql_column_visible(&t->columns[i]))

@@ -1,5 +1,6 @@
 /* AFTER triggers: their queue and their transition tables. Both are row stores,
  * which spill to disk. WHEN is tested when an event is queued. */
+#include "expr/record/layout.h"
 #include "sql/bind/compatibility.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/exec/constraint/ties_int.h"
@@ -372,6 +373,7 @@ struct transition_scan {
 	const struct sql_rel *rel;
 	struct val *flat;
 	struct sql_store *rows;
+	struct ex_refit refit; /* from the firing statement's fields */
 	uint64_t at;
 };
 
@@ -396,9 +398,12 @@ transition_next(struct sql_node *n, struct val **row)
 	reader = sql_reader_new(s->rows);
 	sql_reader_seek(reader, s->at++);
 	e = sql_reader_next(reader, &vals);
-	for (uint32_t i = 0; !e && vals && i < r->n_used; i++)
-		s->flat[r->cols[r->used[i]].pos - 1] =
-		    val_copy(n->scratch, vals[r->used[i]]);
+	for (uint32_t i = 0; !e && vals && i < r->n_used; i++) {
+		struct val *v = &s->flat[r->cols[r->used[i]].pos - 1];
+
+		*v = val_copy(n->scratch, vals[r->used[i]]);
+		e = ex_refit(n->scratch, &s->refit, v);
+	}
 	*row = !e && vals ? s->flat : NULL;
 	sql_reader_free(reader);
 	return e;
@@ -415,6 +420,8 @@ sql_transition_node(struct sql_exec *x, const struct sql_rel *r,
 
 	s->rel = r;
 	s->flat = flat;
+	s->refit =
+	    (struct ex_refit){d ? d->layout : NULL, .to = x->env->catalog};
 	if (d && str_eq(d->trigger->old_table, name))
 		s->rows = d->old_rows;
 	else if (d && str_eq(d->trigger->new_table, name))

@@ -296,15 +296,16 @@ check_claimed(const struct getting *g)
 	return NULL;
 }
 
-/* An update of no key has let key sharers pass, which FOR UPDATE must not. */
+/* An update of no key has let key sharers pass, which FOR UPDATE must not. A
+ * row that the transaction has inserted has none. */
 static bool
-is_weakly_locked(const struct getting *g, struct str key)
+is_weakly_locked(const struct getting *g, const struct gw_row_change *c)
 {
 	const struct gw_rowlocks *locks = g->os->src.stmt->locks;
 
-	return locks && g->what->lock.relies &&
+	return locks && g->what->lock.relies && c->cond == GW_IF_STAMP &&
 	       g->what->lock.strength == SQL_ROW_UPDATE &&
-	       gw_rowlocks_granted(locks, g->what->table->id, key) ==
+	       gw_rowlocks_granted(locks, g->what->table->id, c->key) ==
 		   SQL_ROW_NO_KEY_UPDATE;
 }
 
@@ -424,7 +425,7 @@ overlay_get(struct sql_source *s, struct arena *a,
 		if (c) {
 			TRY(change_row(
 			    os, a, &what->read, c, &rows[i], &found[i]));
-			if (!found[i] || !is_weakly_locked(&g, keys[i]))
+			if (!found[i] || !is_weakly_locked(&g, c))
 				continue;
 			if (!g.weak)
 				g.weak = NEW_N(a, size_t, n);

@@ -87,14 +87,17 @@ static void
 hold(struct client *c, unsigned k, enum cl_row_lock lock)
 {
 	struct calm *all = c->run->state;
+	uint64_t us;
 
 	for (int other = 0; other < STRENGTHS; other++)
 		if (all->holders[k][other] &&
 		    cl_row_lock_excludes(lock, (enum cl_row_lock)other))
 			run_fail(c->run, "row %u has conflicting holders", k);
 	all->holders[k][lock]++;
-	client_sleep(c, rng_exp(&c->rng,
-			    rng_below(&c->rng, 20) ? SECOND / 10 : 4 * SECOND));
+	/* A waiter's client gives up soon after CHORE_US. */
+	us =
+	    rng_exp(&c->rng, rng_below(&c->rng, 20) ? SECOND / 10 : 4 * SECOND);
+	client_sleep(c, us < CHORE_US ? us : CHORE_US);
 	if (lock >= CL_ROW_NO_KEY_UPDATE && rng_below(&c->rng, 3)) {
 		must(c, NULL,
 		    arena_printf(c->arena,

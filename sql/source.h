@@ -335,9 +335,10 @@ struct sql_source_ops {
 	 * been written since. */
 	void (*unlock_since)(struct sql_source *s, struct sql_lock_mark mark);
 	/* Takes the locks of n > 0 writes that later calls will carry out.
-	 * Clears *all if a write yields. May be NULL. */
+	 * `busy` is as in sql_lock_req. Clears *all if a write yields. May be
+	 * NULL. */
 	struct err *(*lock_writes)(struct sql_source *s, struct arena *a,
-	    struct sql_write *w, size_t n, bool *all);
+	    struct sql_write *w, size_t n, bool *busy, bool *all);
 	struct err *(*scan_open)(struct sql_source *s, struct arena *a,
 	    const struct sql_scan_req *what, struct sql_scan **out);
 	/* The next row in `a`; *more false at the end. */

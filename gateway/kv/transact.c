@@ -314,10 +314,13 @@ static bool
 await_row(struct gw_awaited *w, struct gw_transact *c)
 {
 	struct gw_stmt *s = w->stmt;
-	bool violates =
-	    (c->waits_once && ++c->waits > 1) ||
-	    (!c->slice && gw_rowlocks_parent_missing(s, w->arena, c->held));
+	bool violates;
 
+	c->gave_up = c->patience == GW_WAITS_NEVER;
+	if (c->patience == GW_WAITS_ONCE)
+		c->patience = GW_WAITS_NEVER;
+	violates = c->gave_up || (!c->slice && gw_rowlocks_parent_missing(
+						   s, w->arena, c->held));
 	c->err = violates || c->slice ? NULL
 				      : gw_awaited_find_duplicate(w, c->held,
 					    c->parts, c->n_parts, &violates);

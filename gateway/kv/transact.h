@@ -13,6 +13,9 @@ struct gw_staged_look {
 	void *arg;
 };
 
+/* How often a commit waits for a locked row. */
+enum gw_patience { GW_WAITS_ALWAYS, GW_WAITS_ONCE, GW_WAITS_NEVER };
+
 struct gw_transact {
 	/* By the caller. */
 	const struct gw_part *parts; /* one for each group */
@@ -39,11 +42,8 @@ struct gw_transact {
 	size_t looks_at; /* by all these, in bytes or what takes as long */
 	cl_stamp age;    /* when its transaction began, or 0: now */
 	bool last;       /* its transaction needs no row locks after it */
-	/* It waits for only one row. At a second, which could deadlock, it ends
-	 * as GW_END_FALSE with `waits` above 1. */
-	bool waits_once;
+	enum gw_patience patience;
 	bool scattered; /* of a slice: each row may have a page of its own */
-	uint32_t waits;
 	/* What an unknown outcome is called: NULL = a statement's. */
 	const char *unknown_sqlstate;
 
@@ -54,6 +54,7 @@ struct gw_transact {
 	const struct cl_proposed *answer;
 	struct err *err;                /* with the others, or from precheck */
 	const struct cl_proposed *held; /* its own */
+	bool gave_up; /* GW_END_FALSE because its patience has ended */
 	struct cl_attempt attempt;
 	/* By the caller, with `slice`: an attempt that has prepared the rows
 	 * which the first pass over the slices leaves out; or NULL. */

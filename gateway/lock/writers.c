@@ -140,6 +140,7 @@ await_row(const struct awaiting *w, struct doubt *d)
 	if (d->state == ONLY_LOCKED)
 		return read_locked(w, d, 1);
 	lock.holder = d->writer;
+	lock.busy = w->what->lock.busy;
 	return read_run(w, lock, d->at, 1);
 }
 

@@ -11,7 +11,7 @@
 
 /* gw_source_get with SQL_ROW_WRITERS. Each row is returned as it was at a
  * moment of the call at which no other transaction had an uncommitted change of
- * it. */
+ * it. It honours sql_lock_req.busy. */
 struct err *gw_writers_await(struct sql_source *s, struct arena *a,
     const struct sql_get_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found);

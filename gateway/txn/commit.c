@@ -877,9 +877,10 @@ gw_commit_run(
 	*open = false;
 	t = gw_commit_transact(s, a, c, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
 	t.last = true;
-	t.waits_once = gw_overwrite_is_optimistic(c);
+	t.patience =
+	    gw_overwrite_is_optimistic(c) ? GW_WAITS_ONCE : GW_WAITS_ALWAYS;
 	carry_out(s, a, c, &t);
-	if (t.waits > 1) {
+	if (t.gave_up) {
 		gw_overwrite_use_locks(c);
 		c->moved = true;
 		return NULL;
@@ -917,7 +918,13 @@ gw_commit_statement(
 	if (c->n == 0)
 		return NULL;
 	t = gw_commit_transact(s, a, c, NULL);
+	t.patience = c->never_waits ? GW_WAITS_NEVER : GW_WAITS_ALWAYS;
 	carry_out(s, a, c, &t);
+	if (t.gave_up) {
+		(void)gw_rowlocks_of(s);
+		*lost = true;
+		return NULL;
+	}
 	if (t.outcome == GW_END_APPLIED || has_moved(s, c, &t, routed))
 		return NULL;
 	if (t.outcome == GW_END_STALE && is_replaced(s, c))

@@ -22,6 +22,9 @@ struct gw_overlay_source {
 	/* Foreign key checks report parents as found without reading them, and
 	 * the commit checks them. A statement tries that once. */
 	bool assumes, has_assumed;
+	/* Some of those are rows of DO NOTHING, whose keys it has not locked.
+	 */
+	bool claims_unlocked;
 	bool relied;      /* on the version of a row that it has locked */
 	uint64_t follows; /* gw_overlay_follows when the statement began */
 	struct gw_early_watch *watches; /* for its own commit; may be NULL */
@@ -58,7 +61,7 @@ struct err *gw_overlay_write(
 struct err *gw_overlay_finish(
     struct sql_source *s, struct arena *a, struct sql_write *w, size_t n);
 struct err *gw_overlay_lock_writes(struct sql_source *s, struct arena *a,
-    struct sql_write *w, size_t n, bool *all);
+    struct sql_write *w, size_t n, bool *busy, bool *all);
 
 bool gw_all_done(const struct sql_write *w, size_t n);
 

@@ -606,10 +606,11 @@ writing_of(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 
 struct err *
 gw_overlay_lock_writes(struct sql_source *s, struct arena *a,
-    struct sql_write *w, size_t n, bool *all)
+    struct sql_write *w, size_t n, bool *busy, bool *all)
 {
 	struct writing wr = writing_of(gw_overlay_source_of(s), a, w, n);
 
+	wr.busy = busy;
 	if (wr.os->src.stmt->locks && !wr.os->src.stmt->ops->guesses)
 		TRY(write_check(&wr));
 	*all = !wr.yielded;
@@ -751,6 +752,23 @@ gw_all_done(const struct sql_write *w, size_t n)
 	return true;
 }
 
+/* A commit waits for rows in any order. So a statement that needs an order
+ * writes its rows again instead, this time with locks. DO NOTHING must also
+ * wait for a key before it skips later rows; it has locks once it has skipped
+ * one. */
+static bool
+waits_in_order(
+    const struct gw_overlay_source *os, const struct sql_write *w, size_t n)
+{
+	const struct gw_stmt *s = os->src.stmt;
+
+	if (!s->alone || os->src.base.bit_by_bit)
+		return false;
+	if (s->locks)
+		return os->claims_unlocked;
+	return n && w->order == SQL_IN_GIVEN_ORDER && !os->wrote && !os->relied;
+}
+
 /* Applies what is in the overlay, which is empty then. */
 static struct err *
 apply(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
@@ -766,6 +784,7 @@ apply(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 		e = gw_commit_parts(os->src.stmt, own, os->env,
 		    gw_overlay_now(os->overlay), &c);
 		c.watches = os->watches;
+		c.never_waits = waits_in_order(os, w, n);
 		os->watches = NULL;
 		if (!e)
 			e = gw_commit_statement(os->src.stmt, own, &c, &lost);
@@ -784,7 +803,7 @@ apply(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	arena_free(own);
 	if (!e && lost)
 		e = lost_race(os, a, w, n);
-	os->wrote = false;
+	os->wrote = os->claims_unlocked = false;
 	return e;
 }
 
@@ -940,6 +959,7 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n,
 	if (!os->src.stmt->locks && !s->bit_by_bit)
 		gw_watch_early(os->src.stmt, os->src.arena, w, n, &os->watches);
 	os->wrote = os->wrote || n;
+	os->claims_unlocked |= n && w->yields && !os->src.stmt->locks;
 	return NULL;
 }
 

@@ -373,12 +373,12 @@ route_unlock_since(struct sql_source *s, struct sql_lock_mark mark)
 
 static struct err *
 route_lock_writes(struct sql_source *s, struct arena *a, struct sql_write *w,
-    size_t n, bool *all)
+    size_t n, bool *busy, bool *all)
 {
 	struct sql_source *shared = router_of(s)->shared;
 
 	return shared->ops->lock_writes && !cl_id_is_temp(w->table->id)
-		   ? shared->ops->lock_writes(shared, a, w, n, all)
+		   ? shared->ops->lock_writes(shared, a, w, n, busy, all)
 		   : NULL;
 }
 

@@ -16,11 +16,16 @@
 #include "sql/constraint/lock_order.h"
 #include "sql/constraint/unique.h"
 
+/* The range of positions that has all writes which are alike to its first. */
+struct kind {
+	size_t first, end;
+};
+
 /* Its items are the edits, each with the writes of its row and its entries. */
 struct lookup {
 	struct sql_lock_batch batch;
 	struct writing *wr;
-	size_t *kinds; /* the first write of each set that is alike */
+	struct kind *kinds;
 	size_t n_kinds;
 	struct str *keys; /* room for those of one get, ... */
 	size_t *at;       /* ... and for the positions of their writes */
@@ -209,13 +214,13 @@ get_keys(struct lookup *l, const struct sql_get_req *what, size_t n,
 			      n, rows, found);
 }
 
-/* Those from w[from] on that are of its table and want its lock, as the cluster
- * has them, locked in a block. What is written is not remembered as read: it
- * has conditions of its own. A key that is taken stays as it is, so that this
- * has to. */
+/* The writes of one kind, as the cluster has them, locked in a block. What is
+ * written is not remembered as read: it has conditions of its own. A key that
+ * is taken stays as it is, so that this has to. */
 static struct err *
-look_below(struct lookup *l, size_t from)
+look_below(struct lookup *l, struct kind kind)
 {
+	size_t from = kind.first;
 	struct writing *wr = l->wr;
 	const struct gw_snapshot *snap = wr->os->src.stmt->snapshot;
 	struct gw_reads *reads = wr->os->rules.reads;
@@ -230,7 +235,7 @@ look_below(struct lookup *l, size_t from)
 	bool *found;
 	size_t n = 0;
 
-	for (size_t i = from; i < wr->n; i++) {
+	for (size_t i = from; i < kind.end; i++) {
 		if (wr->w[i].edit < l->first_edit ||
 		    wr->w[i].edit >= l->end_edit ||
 		    !is_alike(&wr->w[i], &wr->w[from]) ||
@@ -282,12 +287,12 @@ look_below(struct lookup *l, size_t from)
 
 /* The build of an index may fail while a statement writes its entries. */
 static struct err *
-look_unless_abandoned(struct lookup *l, size_t from)
+look_unless_abandoned(struct lookup *l, struct kind kind)
 {
 	struct gw_stmt *s = l->wr->os->src.stmt;
-	const struct cl_table *t = l->wr->w[from].table;
+	const struct cl_table *t = l->wr->w[kind.first].table;
 	struct err *e =
-	    gw_entries_abandoned(s, s->catalog, t) ? NULL : look_below(l, from);
+	    gw_entries_abandoned(s, s->catalog, t) ? NULL : look_below(l, kind);
 
 	if (!e || !s->stale || !gw_entries_refused(s, s->catalog, t))
 		return e;
@@ -324,14 +329,16 @@ static void
 add_write(struct lookup *l, size_t i)
 {
 	const struct sql_write *w = l->wr->w;
-	size_t k = 0;
+	size_t k = l->n_kinds;
 
 	if (w[i].edit >= l->batch.n)
 		l->batch.n = (size_t)w[i].edit + 1;
-	while (k < l->n_kinds && !is_alike(&w[l->kinds[k]], &w[i]))
-		k++;
-	if (k == l->n_kinds)
-		l->kinds[l->n_kinds++] = i;
+	while (k && !is_alike(&w[l->kinds[k - 1].first], &w[i]))
+		k--;
+	if (k)
+		l->kinds[k - 1].end = i + 1;
+	else
+		l->kinds[l->n_kinds++] = (struct kind){i, i + 1};
 }
 
 struct err *
@@ -354,6 +361,8 @@ gw_writes_look_up(struct writing *wr)
 	for (size_t i = 0; i < wr->n; i++)
 		add_write(&l, i);
 	TRY(gw_new_parent_probe(wr->os, wr->arena, wr->w));
+	if (wr->busy)
+		return look_at_edits(&l.batch, 0, l.batch.n, wr->busy);
 	TRY(sql_lock_in_order(&l.batch));
 	/* A row whose lock was lost with its leader may have changed, and taken
 	 * the key or value itself. That is a conflict and not a duplicate. */

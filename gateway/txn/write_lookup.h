@@ -15,6 +15,7 @@ struct writing {
 	bool looked_up; /* its keys, without waiting for the commit */
 	bool rereads;   /* the rows that it replaces, at their leaders */
 	bool yielded;   /* see sql_write.yields */
+	bool *busy;     /* as in sql_lock_req */
 	uint64_t first_seq;
 	struct gw_captured *captured; /* or NULL */
 	bool *taken;                  /* inserts whose key the cluster has */

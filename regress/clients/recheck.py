@@ -30,8 +30,9 @@ def result(later):
 
 
 def create(more=""):
+    run(A, "rollback")
     run(B, "rollback")
-    run(A, "rollback; drop table if exists rck, rck_other cascade")
+    run(A, "drop table if exists rck, rck_other cascade")
     run(A, f"create table rck (id int primary key, tag int, n int) {more}")
 
 
@@ -526,6 +527,56 @@ def a_statement_outside_a_block_holds_no_later_row_while_it_waits() -> None:
             wait_for(lambda: one(A, f"{waits_for_c} and ({WAITED})"), 20, sql)
             run(c, take.format(1) + "; rollback")
             equal(result(later), None, sql)
+
+
+PARTITIONS = ("partition by hash (id);" + ";".join(
+    f"create table rck_{i} partition of rck for values with (modulus 3, remainder {i})"
+    for i in range(3)))
+
+
+def first_wait(sql: str) -> Later:
+    later = Later(B, sql)
+    wait_for(lambda: one(A, WAITED), 20, sql)
+    return later
+
+
+@claim
+def do_nothing_inserts_a_row_that_was_deleted_while_it_waited() -> None:
+    """In the long statement, the awaited key and the row are in different batches."""
+    for more, atomic in ("", "on"), (PARTITIONS, "on"), ("", "off"):
+        create(more)
+        run(B, f"set skaidb.statement_atomicity = {atomic}")
+        for rows in ("values (7), (1)",
+                     "select generate_series(7, 50100) union all select 1"):
+            run(A, ROWS)
+            run(A, "begin; insert into rck values (7)")
+            later = first_wait(f"insert into rck {rows} on conflict do nothing")
+            run(A, "delete from rck where id in (1, 7); commit")
+            equal(result(later), None, rows)
+            equal(one(A, "select count(*) from rck where id in (1, 7)"), 2, rows)
+    run(B, "reset skaidb.statement_atomicity")
+
+
+@claim
+def an_insert_that_waits_holds_its_earlier_keys_and_no_later_one() -> None:
+    for more, frame, rows, clause in (
+            ("", "{}", 3, ""), ("", "{}", 3, "on conflict do nothing"),
+            (PARTITIONS, "begin; {}; commit", 600, ""),
+            (PARTITIONS, "begin; {}; commit", 600, "on conflict do nothing")):
+        create(more)
+        run(A, "insert into rck values (0)")
+        run(A, f"begin; insert into rck values ({rows - 1})")
+        later = first_wait(frame.format(
+            f"insert into rck select generate_series({rows}, {int(not clause)}, -1) "
+            + clause))
+        with closing(connect()) as c:
+            run(c, "set lock_timeout = '10s'")
+            run(c, f"insert into rck select generate_series(1, {rows - 2})")
+            run(c, "set lock_timeout = 50")
+            equal(result(Later(c, f"insert into rck values ({rows})")), "55P03", clause)
+            c.rollback()
+        run(A, "rollback")
+        equal(result(later), None, clause)
 
 
 @claim

@@ -17,6 +17,17 @@ sql_unlock_since(struct sql_source *src, struct sql_lock_mark mark)
 		src->ops->unlock_since(src, mark);
 }
 
+bool
+sql_takes_locks(struct sql_source *src, struct arena *a)
+{
+	const struct sql_lock_req of_write = {.strength = SQL_ROW_UPDATE};
+
+	/* The commit of a locked row would also release the parents that a
+	 * non-atomic statement holds. */
+	return src->locks_rows ||
+	       (!src->bit_by_bit && sql_lock_mark(src, a, &of_write).savepoint);
+}
+
 /* Locks the items from *at up to `end` and advances *at, or else locks none. */
 static struct err *
 try_items(struct sql_lock_batch *b, size_t *at, size_t end)

@@ -30,6 +30,10 @@ struct sql_lock_batch {
 /* Locks all items. May yield. */
 struct err *sql_lock_in_order(struct sql_lock_batch *b);
 
+/* Whether the statement locks rows as it writes them. Outside a block, it may
+ * begin to do so at any time. */
+bool sql_takes_locks(struct sql_source *src, struct arena *a);
+
 /* These call the source's functions, if it has them and takes such locks. */
 struct sql_lock_mark sql_lock_mark(
     struct sql_source *src, struct arena *a, const struct sql_lock_req *how);

@@ -156,6 +156,7 @@ row_of(struct arena *a, const struct sql_get_req *req, const struct sql_row *r)
 struct edit_list {
 	struct sql_edit **es;
 	uint32_t n;
+	bool *busy; /* as in sql_lock_req */
 };
 
 /* Waits for the writers of the rows that were met by their primary keys, or
@@ -169,7 +170,8 @@ await_writers(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	    .fresh = true,
 	    .anywhere = !by_key,
 	    .rewrites = by_key || x->src->repeatable,
-	    .lock = {SQL_ROW_SHARE, SQL_ROW_WRITERS, .unrecorded = !by_key}};
+	    .lock = {SQL_ROW_SHARE, SQL_ROW_WRITERS, .unrecorded = !by_key,
+		.busy = met.busy}};
 	struct sql_edit **es = NEW_N(a, struct sql_edit *, met.n);
 	struct str *keys = NEW_N(a, struct str, met.n);
 	const struct sql_unique *u;
@@ -215,7 +217,7 @@ confirm_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 {
 	for (int tries = 0; met.n; tries++) {
 		struct edit_list doubtful = {
-		    NEW_N(a, struct sql_edit *, met.n), 0};
+		    .es = NEW_N(a, struct sql_edit *, met.n)};
 		struct str *awaited = NEW_N(a, struct str, met.n);
 
 		if (tries == SQL_RETRY_MAX)
@@ -239,10 +241,10 @@ confirm_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 
 static struct err *
 find_lasting(struct sql_exec *x, const struct cl_table *t, struct arena *a,
-    struct sql_edit **es, uint32_t n)
+    struct sql_edit **es, uint32_t n, bool *busy)
 {
 	const struct cl_cluster *cluster = cl_catalog_cluster(x->env->catalog);
-	struct edit_list met = {NEW_N(a, struct sql_edit *, n), 0};
+	struct edit_list met = {NEW_N(a, struct sql_edit *, n), 0, busy};
 
 	TRY(look_up(x, t, a, es, n, &to_see, &to_see));
 	for (uint32_t i = 0; i < n; i++)
@@ -304,7 +306,7 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	const struct sql_unique *u;
 
 	if (!es[0]->upsert && !t->partitioning.strategy)
-		return find_lasting(x, t, a, es, n);
+		return find_lasting(x, t, a, es, n, how->lock.busy);
 	if (es[0]->on->pkey || es[0]->on->all || t->partitioning.strategy)
 		return look_up(x, t, a, es, n, how, how);
 	TRY(lock_met(x, t, a, es, n, how));
@@ -401,9 +403,7 @@ find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 	    .order = es[0]->order,
 	    .n = n,
 	    .lock = find_some};
-	return b->ch->conflict == SQL_DO_UPDATE
-		   ? sql_lock_in_order(&f.batch)
-		   : sql_find_met(b->x, b->table, b->arena, es, n, &to_see);
+	return sql_lock_in_order(&f.batch);
 }
 
 struct err *
@@ -497,7 +497,8 @@ sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 
 	if (!*n)
 		return NULL;
-	TRY(find_conflicts(b, es, *n));
+	TRY(b->ch->conflict == SQL_DO_UPDATE ? find_conflicts(b, es, *n)
+					     : sql_find_skipped(b, es, *n));
 	if (b->ch->conflict == SQL_DO_UPDATE && has_other_writers(b))
 		TRY(sql_any_written(
 		    b->x, b->table, b->arena, es, *n, true, &twice));

@@ -11,6 +11,7 @@
 #include "sql/access/usage.h"
 #include "sql/constraint/backfilled.h"
 #include "sql/constraint/exclusion.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/constraint/published.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/exec_computed.h"
@@ -474,6 +475,25 @@ sql_ties_of(
 	return NULL;
 }
 
+/* Finds the writes of new rows, without a request. */
+static struct err *
+foresee(struct writing *wr, struct sql_edit *const *es, uint32_t n,
+    struct sql_ahead *out)
+{
+	struct sql_changed *c;
+
+	TRY(changed_of(wr->x, wr->table, &c));
+	wr->unique = c->unique;
+	wr->ties = c->ties;
+	for (; wr->edit < n; wr->edit++)
+		TRY(add_edit(wr, es[wr->edit],
+		    &(struct sql_unique_row){.key = es[wr->edit]->key}));
+	gather(wr);
+	out->writes = wr->all.w;
+	out->n_writes = wr->all.n;
+	return NULL;
+}
+
 bool
 sql_foresee_writes(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit *const *es, uint32_t n, bool last,
@@ -482,20 +502,44 @@ sql_foresee_writes(struct sql_exec *x, const struct cl_table *t,
 	struct writing wr = {.x = x, .table = t, .arena = a};
 	struct sql_changed *c;
 
-	if (changed_of(x, t, &c) || c->computed)
+	if (changed_of(x, t, &c) || c->computed || foresee(&wr, es, n, out))
 		return false;
-	wr.unique = c->unique;
-	wr.ties = c->ties;
-	for (; wr.edit < n; wr.edit++)
-		if (add_edit(&wr, es[wr.edit],
-			&(struct sql_unique_row){.key = es[wr.edit]->key}))
-			return false;
-	gather(&wr);
-	out->writes = wr.all.w;
-	out->n_writes = wr.all.n;
 	if (last && wr.ties)
 		(void)sql_ties_parents(wr.ties, a, es, n, out);
 	return true;
+}
+
+struct err *
+sql_new_row_writes(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit *const *es, uint32_t n,
+    struct sql_writes *out)
+{
+	struct writing wr = {.x = x,
+	    .table = t,
+	    .arena = a,
+	    .excludes = es[0]->on && sql_has_exclusion(x->env->catalog, t)};
+
+	*out = (struct sql_writes){0};
+	if (t->series.window_us)
+		return NULL;
+	TRY(sql_compute_edits(x, t, a, es, n));
+	TRY(foresee(&wr, es, n, &(struct sql_ahead){0}));
+	for (uint32_t i = 0; i < n; i++)
+		es[i]->done = false;
+	*out = (struct sql_writes){wr.all.w, wr.all.n, wr.all.cap};
+	return NULL;
+}
+
+struct err *
+sql_lock_writes(struct sql_source *src, struct arena *a, struct sql_writes ws,
+    bool *busy, bool *all)
+{
+	if (!ws.n || !src->ops->lock_writes)
+		return NULL;
+	if (src->ops->ahead)
+		src->ops->ahead(src, a,
+		    &(struct sql_ahead){.writes = ws.items, .n_writes = ws.n});
+	return src->ops->lock_writes(src, a, ws.items, ws.n, busy, all);
 }
 
 static struct err *
@@ -592,7 +636,8 @@ write_once(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
 		last = last && es[i]->done;
 	/* What parents_first may have to forget must be about its own rows. A
 	 * statement that takes locks waits for its own keys first. */
-	early = wr->ties && last && !x->src->locks_rows && !sql_ties_noted(x) &&
+	early = wr->ties && last && !sql_takes_locks(x->src, wr->arena) &&
+		!sql_ties_noted(x) &&
 		sql_ties_only_need(wr->ties, wr->arena, es, *n);
 	announce(wr, es, *n, last, early);
 	if (early)

@@ -70,9 +70,25 @@ bool sql_foresee_writes(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit *const *es, uint32_t n, bool last,
     struct sql_ahead *out);
 
+struct sql_writes;
+/* Returns the writes of n > 0 new rows, so that their keys can be locked ahead.
+ * The table is not partitioned. */
+struct err *sql_new_row_writes(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit *const *es, uint32_t n,
+    struct sql_writes *out);
+/* As sql_source_ops.lock_writes. *all must be true at first. */
+struct err *sql_lock_writes(struct sql_source *src, struct arena *a,
+    struct sql_writes ws, bool *busy, bool *all);
+
 /* ---- exec_conflict.c ---- */
 /* Returns how ON CONFLICT first looks up the keys of the batch. */
 struct sql_get_req sql_conflict_lookup(const struct sql_batch *b);
+
+/* ---- skip_order.c ---- */
+/* DO NOTHING: sets `old` of those of n > 0 proposed rows that conflict. It may
+ * lock the keys of the others. */
+struct err *sql_find_skipped(
+    struct sql_batch *b, struct sql_edit **es, uint32_t n);
 
 /* ---- draw_ahead.c ---- */
 /* May draw the reserved sequence values of the waiting rows, which must get

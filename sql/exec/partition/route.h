@@ -44,8 +44,8 @@ struct err *sql_route_has_triggers(
  * Clears e->next if a row leaves its partition and the next one skips it. */
 struct err *sql_route_triggers(struct sql_exec *x, const struct sql_change *ch,
     struct arena *a, struct sql_edit *e, bool *keep);
-/* What sql_check_insert, sql_check_update, sql_find_met and sql_write_batch do
- * for a partitioned table. */
+/* What sql_check_insert, sql_check_update, sql_find_met, sql_new_row_writes and
+ * sql_write_batch do for a partitioned table. */
 struct err *sql_route_insert(struct sql_exec *x, const struct sql_change *ch,
     struct arena *a, struct sql_edit *e);
 struct err *sql_route_update(struct sql_exec *x, const struct sql_change *ch,
@@ -53,11 +53,16 @@ struct err *sql_route_update(struct sql_exec *x, const struct sql_change *ch,
 struct err *sql_route_find_met(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit **es, uint32_t n,
     const struct sql_get_req *how);
+struct sql_writes;
+struct err *sql_route_new_row_writes(struct sql_exec *x,
+    const struct cl_table *t, struct arena *a, struct sql_edit *const *es,
+    uint32_t n, struct sql_writes *out);
 struct err *sql_route_write(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit **es, uint32_t *n, bool last);
 
 /* ---- exec_conflict.c ---- */
-/* Finds the rows that n > 0 proposed ones meet on the keys of es[0]->on. */
+/* Finds the rows that n > 0 proposed ones meet on the keys of es[0]->on.
+ * DO NOTHING uses only how->lock.busy. */
 struct err *sql_find_met(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit **es, uint32_t n,
     const struct sql_get_req *how);

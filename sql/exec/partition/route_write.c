@@ -3,6 +3,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/constraint/ahead.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/constraint/vanished.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route_int.h"
@@ -226,41 +227,58 @@ announce(const struct groups *gs, const struct group *g)
 	return g;
 }
 
-/* The groups are written one after the other. So this first locks the keys of
- * an INSERT in the order of its rows. An upsert has done that in its lookup.
- * Clears *all as sql_source_ops.lock_writes does. */
+/* Returns the writes of the groups' new rows, numbered as `pieces`. */
 static struct err *
-lock_new_rows(
-    const struct groups *gs, const struct piece *pieces, uint32_t n, bool *all)
+new_row_writes(
+    const struct groups *gs, const struct piece *pieces, struct sql_writes *out)
 {
-	struct sql_source *src = gs->x->src;
-	struct sql_writes ws = {0};
-
-	if (gs->first == gs->last || n > ANNOUNCED_MAX || !src->locks_rows ||
-	    !src->ops->lock_writes || pieces->edit.order == SQL_IN_KEY_ORDER ||
-	    pieces->edit.upsert)
-		return NULL;
+	*out = (struct sql_writes){0};
 	for (const struct group *g = gs->first; g; g = g->next) {
-		struct sql_ahead own = {0};
+		struct sql_writes own;
 
-		if (g->leaf->table->series.window_us ||
-		    !sql_foresee_writes(gs->x, g->leaf->table, gs->arena, g->es,
-			g->n, false, &own))
-			return NULL;
-		for (size_t i = 0; i < own.n_writes; i++) {
-			struct sql_write w = own.writes[i];
+		TRY(sql_new_row_writes(
+		    gs->x, g->leaf->table, gs->arena, g->es, g->n, &own));
+		for (uint32_t i = 0; i < own.n; i++) {
+			struct sql_write w = own.items[i];
 
 			w.edit = (uint32_t)(CONTAINER(g->es[w.edit],
 						struct piece, edit) -
 					    pieces);
-			ws.items = arena_more(gs->arena, ws.items, ws.n,
-			    &ws.cap, sizeof *ws.items);
-			ws.items[ws.n++] = w;
+			out->items = arena_more(gs->arena, out->items, out->n,
+			    &out->cap, sizeof *out->items);
+			out->items[out->n++] = w;
 		}
 	}
-	src->ops->ahead(src, gs->arena,
-	    &(struct sql_ahead){.writes = ws.items, .n_writes = ws.n});
-	return src->ops->lock_writes(src, gs->arena, ws.items, ws.n, all);
+	return NULL;
+}
+
+struct err *
+sql_route_new_row_writes(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit *const *es, uint32_t n,
+    struct sql_writes *out)
+{
+	struct groups gs = {x, t, a, .by_table = map_new(a)};
+	struct piece *pieces = NEW_N(a, struct piece, n);
+
+	for (uint32_t i = 0; i < n; i++)
+		TRY(add_piece(&gs, es[i], &pieces[i]));
+	return new_row_writes(&gs, pieces, out);
+}
+
+/* The groups are written one after the other. So this first locks the keys of
+ * an INSERT in the order of its rows. An upsert has done that in its lookup.
+ * Clears *all as sql_source_ops.lock_writes does. */
+static struct err *
+lock_new_rows(const struct groups *gs, const struct piece *pieces, bool *all)
+{
+	struct sql_source *src = gs->x->src;
+	struct sql_writes ws;
+
+	if (gs->first == gs->last || pieces->edit.order == SQL_IN_KEY_ORDER ||
+	    pieces->edit.upsert || !sql_takes_locks(src, gs->arena))
+		return NULL;
+	TRY(new_row_writes(gs, pieces, &ws));
+	return sql_lock_writes(src, gs->arena, ws, NULL, all);
 }
 
 /* Leaves in each group the edits that were not done. */
@@ -380,7 +398,7 @@ write_routed(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 		if (!stale[i])
 			TRY(add_piece(&gs, &e, &pieces[i]));
 	}
-	TRY(lock_new_rows(&gs, pieces, *n, &locked));
+	TRY(lock_new_rows(&gs, pieces, &locked));
 	if (!locked)
 		return NULL;
 	/* The rows of one partition commit in the same round trip. */

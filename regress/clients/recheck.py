@@ -415,6 +415,21 @@ UPSERT = ("insert into rck values ({}, 1, 0) on conflict (tag)"
 RACERS, RACES = 6, 10
 
 
+@claim
+def a_trigger_that_keeps_its_row_passes_key_share_only_at_level_11() -> None:
+    create("; create or replace function rck_keep() returns trigger language plpgsql"
+           " as 'begin perform from rck; return null; end'; create trigger keep"
+           " before delete on rck for each row execute function rck_keep();"
+           "insert into rck values (1, 1, 0)")
+    run(A, "begin; select from rck for key share")
+    for level, wanted in ("11", None), ("current", "55P03"):
+        run(B, f"begin; set local skaidb.compatibility_level = '{level}';"
+            "set local lock_timeout = 200")
+        equal(result(Later(B, "delete from rck where n = 0")), wanted, level)
+        run(B, "rollback")
+    run(A, "rollback; drop function rck_keep cascade")
+
+
 def create_with_serial(more: str = "") -> None:
     create("; create unique index on rck (tag); create sequence rck_id start 100"
            " owned by rck.id; alter table rck alter id set default nextval('rck_id');"

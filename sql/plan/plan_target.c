@@ -22,7 +22,8 @@ sets_column(const struct sql_change *ch, uint32_t id)
 {
 	const struct cl_column *c = cl_table_column_id(ch->table, id);
 
-	return c && ch->assigned && ch->assigned[c - ch->table->columns];
+	return c && (c->generated ||
+			(ch->assigned && ch->assigned[c - ch->table->columns]));
 }
 
 /* Only the new values tell whether such an UPDATE changes a key. */

@@ -7,6 +7,7 @@
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/recheck.h"
+#include "sql/exec/modify/strength.h"
 #include "sql/exec/partition/route.h"
 #include "sql/partition/tree.h"
 #include "sql/trigger/fire.h"
@@ -270,14 +271,30 @@ list_moves(struct page *p, struct arena *a, const struct sql_gone *g,
 	return NULL;
 }
 
+/* Whether the action deletes its children or sets one of their keys. */
+static bool
+takes_key(const struct sql_exec *x, const struct sql_gone *g)
+{
+	const struct sql_foreign *k = g->tie->k;
+
+	for (uint32_t i = 0; i < k->f->n_columns; i++)
+		if (is_set(k->f, k->f->columns[i], g->next != NULL) &&
+		    sql_is_key_column(
+			x->env->catalog, k->child, k->f->columns[i]))
+			return true;
+	return !g->next && k->f->on_delete == CL_CASCADE;
+}
+
 /* Locks a child before triggers with effects fire for it. e->old is NULL if it
  * is gone, or has another parent by now. */
 static struct err *
-lock_child(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
+lock_child(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
     struct sql_edit *e)
 {
-	static const struct sql_get_req how = {
-	    .lock.strength = SQL_ROW_NO_KEY_UPDATE};
+	const struct sql_foreign *k = g->tie->k;
+	const struct sql_get_req how = {
+	    .lock.strength = takes_key(x, g) ? sql_trigger_strength(x, a)
+					     : SQL_ROW_NO_KEY_UPDATE};
 	struct str was, is;
 
 	TRY(class_of_child(a, k, e->old, &was));
@@ -373,7 +390,7 @@ page_add(struct sql_exec *x, struct page *p, const struct sql_gone *g,
 	    .key = row.key, .stamp = row.stamp, .old = row.vals};
 	if (sql_fires_stepwise(p->triggers) ||
 	    (p->triggers && sql_triggers_read_versions(x)))
-		TRY(lock_child(x, p->arena, g->tie->k, e));
+		TRY(lock_child(x, p->arena, its, e));
 	if (e->old)
 		TRY(act(x, p->arena, its, p->triggers, e, &keep));
 	if (keep)

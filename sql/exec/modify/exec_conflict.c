@@ -2,13 +2,13 @@
 #include "base/map.h"
 #include "cluster/feature.h"
 #include "sql/access/usage.h"
-#include "sql/bind/modify/carried.h"
 #include "sql/constraint/lock_order.h"
 #include "sql/define/computed.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/exec_computed.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/modify/strength.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/nested.h"
 #include "sql/exec/partition/route.h"
@@ -337,29 +337,6 @@ sql_find_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	return NULL;
 }
 
-/* Whether SET names a column that a foreign key could refer to. The row is
- * locked before its new values are known. */
-static bool
-sets_key(const struct sql_batch *b)
-{
-	const struct cl_table *t = b->table;
-	const struct cl_index *index;
-	size_t at = 0;
-
-	for (uint32_t i = 0; i < b->ch->n_set; i++) {
-		const struct sql_set_col *s = &b->ch->set[i];
-
-		if (s->source != SQL_ASSIGN_RECORD &&
-		    cl_table_in_key(t, t->columns[s->index].id))
-			return true;
-	}
-	while ((index = cl_index_each(b->x->env->catalog, t->id, &at)))
-		if (index->unique && !index->n_inputs &&
-		    sql_index_is_set(index, b->ch))
-			return true;
-	return false;
-}
-
 struct sql_get_req
 sql_conflict_lookup(const struct sql_batch *b)
 {
@@ -367,7 +344,8 @@ sql_conflict_lookup(const struct sql_batch *b)
 
 	if (b->ch->conflict != SQL_DO_UPDATE)
 		return to_see;
-	if (sets_key(b))
+	/* The row is locked before its new values are known. */
+	if (sql_sets_key(b->x, b->ch))
 		locking.lock.strength = SQL_ROW_UPDATE;
 	/* No write would wait for a row that WHERE or a trigger rejects. */
 	locking.lock.always =

@@ -18,6 +18,7 @@
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/actions.h"
 #include "sql/exec/modify/modify.h"
+#include "sql/exec/modify/strength.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/partition/route.h"
 #include "sql/exec/spill/store.h"
@@ -320,14 +321,32 @@ is_stepwise(const struct modify *m)
 	return m->stepwise || m->node.x->src->stepwise;
 }
 
-/* A statement must not hold a weaker lock while it waits for this one. But a
- * BEFORE trigger may keep the row, and only new values show a changed key. */
-static enum sql_row_lock
-strength_of(const struct modify *m)
+static struct err *
+strength_of(struct modify *m, const struct item *it, enum sql_row_lock *out)
 {
-	return m->ch->kind == SQL_STMT_DELETE && !m->locks_first
-		   ? SQL_ROW_UPDATE
-		   : SQL_ROW_NO_KEY_UPDATE;
+	struct ex_ctx joined = ctx_of(m, it);
+	struct sql_acted_row row = {m->plain ? m->actions : it->action,
+	    &it->edit, it->made && it->action, m->plain ? NULL : &joined};
+
+	ASSERT(row.action);
+	return sql_action_strength(m->node.x, m->arena, &row, out);
+}
+
+static struct err *
+lock_edits(struct modify *m, struct sql_edit *const *es, uint32_t n)
+{
+	struct sql_get_req how = {.untouched = true, .lock.always = true};
+	enum sql_row_lock *strengths =
+	    NEW_N(m->arena, enum sql_row_lock, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		TRY(strength_of(
+		    m, CONTAINER(es[i], struct item, edit), &strengths[i]));
+	if (!wants_one_key(m))
+		return sql_recheck_by_strength(
+		    m->node.x, m->ch->table, m->arena, es, strengths, n, &how);
+	how.lock.strength = strengths[0];
+	return sql_read_edits(m->node.x, m->ch->table, m->arena, es, n, &how);
 }
 
 /* Locks the target rows of the matched items, and reads them again. They are
@@ -336,9 +355,6 @@ strength_of(const struct modify *m)
 static struct err *
 refresh(struct modify *m, const struct items *items)
 {
-	struct sql_get_req how = {.lock.strength = strength_of(m),
-	    .untouched = true,
-	    .lock.always = true};
 	cl_stamp *read = NEW_N(m->arena, cl_stamp, items->n + 1);
 	struct sql_edit **es = NEW_N(m->arena, struct sql_edit *, items->n + 1);
 	uint32_t n = 0;
@@ -356,8 +372,7 @@ refresh(struct modify *m, const struct items *items)
 		return twice_error(m);
 	TRY(sql_check_untriggered(m->node.x, m->ch->table, m->arena, es, n,
 	    m->ch->kind == SQL_STMT_DELETE));
-	TRY((wants_one_key(m) ? sql_read_edits : sql_recheck_edits)(
-	    m->node.x, m->ch->table, m->arena, es, n, &how));
+	TRY(lock_edits(m, es, n));
 	for (uint32_t i = 0; i < n; i++) {
 		struct item *it = CONTAINER(es[i], struct item, edit);
 		bool changed = !es[i]->old || es[i]->stamp != read[i];
@@ -743,8 +758,7 @@ store_input(struct modify *m, struct sql_reader **out)
 static struct err *
 add_current(struct modify *m)
 {
-	const struct sql_get_req how = {
-	    .lock.strength = strength_of(m), .untouched = true};
+	struct sql_get_req how = {.untouched = true};
 	const struct sql_env *env = m->node.x->env;
 	const struct sql_change *ch = m->ch;
 	struct item *it = NEW(m->arena, struct item);
@@ -757,9 +771,10 @@ add_current(struct modify *m)
 	TRY(env->current_of(
 	    env->ex->arg, m->arena, ch->current_of, ch->table, &e->key));
 	/* The key is empty if the transaction has deleted the row. */
-	if (e->key.len)
-		TRY(sql_recheck_edits(
-		    m->node.x, ch->table, m->arena, &e, 1, &how));
+	if (!e->key.len)
+		return NULL;
+	TRY(strength_of(m, it, &how.lock.strength));
+	TRY(sql_recheck_edits(m->node.x, ch->table, m->arena, &e, 1, &how));
 	if (!e->old)
 		return NULL;
 	TRY(place_old(m, it));

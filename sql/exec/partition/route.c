@@ -602,6 +602,19 @@ sql_route_has_triggers(struct sql_exec *x, const struct cl_table *t, bool *out)
 }
 
 struct err *
+sql_route_fires_before_row(struct sql_exec *x, const struct sql_change *ch,
+    struct str key, bool deletes, bool *out)
+{
+	struct sql_leaf *l;
+
+	TRY(sql_leaf_of_key(x, ch->table, key, &l));
+	if (!deletes)
+		TRY(prepare_update(x, ch, l));
+	*out = sql_fires_before_row(deletes ? l->on_delete : l->on_update);
+	return NULL;
+}
+
+struct err *
 sql_route_triggers(struct sql_exec *x, const struct sql_change *ch,
     struct arena *a, struct sql_edit *e, bool *keep)
 {

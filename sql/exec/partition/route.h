@@ -39,6 +39,10 @@ bool sql_route_has_extra(
 /* Whether a partition of t has triggers. */
 struct err *sql_route_has_triggers(
     struct sql_exec *x, const struct cl_table *t, bool *out);
+/* Whether the partition of that routed key has BEFORE ROW triggers for a
+ * delete, or else for the update `ch`. */
+struct err *sql_route_fires_before_row(struct sql_exec *x,
+    const struct sql_change *ch, struct str key, bool deletes, bool *out);
 /* Fires the BEFORE ROW triggers of the partitions that an edit of ch->table
  * concerns, if that is partitioned. Clears *keep if one of them skips the row.
  * Clears e->next if a row leaves its partition and the next one skips it. */

@@ -1,5 +1,6 @@
 #include "gateway/lock/awaited.h"
 
+#include "base/map.h"
 #include "cluster/key.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/transact.h"
@@ -55,39 +56,91 @@ find_any(struct gw_awaited *w, const struct sql_get_req *what,
 	return NULL;
 }
 
+/* The keys that the parts insert into one table. */
+struct new_keys {
+	struct str *keys;
+	uint32_t n, cap;
+	bool has_held; /* the held row is one of them, and is not listed */
+};
+
+static struct new_keys
+new_keys_of(struct arena *a, const struct gw_part *parts, uint32_t n,
+    uint32_t table, struct str held)
+{
+	struct new_keys out = {0};
+	struct str pk;
+	uint32_t of;
+	uint16_t slot;
+
+	for (const struct gw_part *p = parts; p < parts + n; p++)
+		for (const struct cl_cond *c = p->conds;
+		     c < p->conds + p->n_conds; c++) {
+			if (c->kind != CL_COND_ABSENT ||
+			    !cl_key_split(c->key, &of, &slot, &pk) ||
+			    of != table)
+				continue;
+			if (!compare_rows(c->key, held)) {
+				out.has_held = true;
+			} else if (out.n < NEW_KEYS_MAX) {
+				out.keys = arena_more(
+				    a, out.keys, out.n, &out.cap, sizeof pk);
+				out.keys[out.n++] = pk;
+			}
+		}
+	return out;
+}
+
+/* A row's own keys precede its parent, which a duplicate does not need. */
+static struct err *
+await_new_keys(struct gw_awaited *w, struct str parent,
+    const struct gw_part *parts, uint32_t n, bool *taken)
+{
+	struct sql_get_req what = {
+	    .lock.strength = SQL_ROW_SHARE, .lock.wait = SQL_ROW_WRITERS};
+	struct map *seen = map_new(w->arena);
+
+	back_off(w, parent);
+	for (const struct gw_part *p = parts; p < parts + n; p++)
+		for (uint32_t i = 0; i < p->n_conds && !*taken; i++) {
+			struct cur key = cur_of(p->conds[i].key);
+			uint32_t table = cur_be32(&key);
+			struct new_keys own;
+
+			if (p->conds[i].kind != CL_COND_ABSENT ||
+			    map_get(seen, MAP_KEY(&table)))
+				continue;
+			map_put(seen, MAP_KEY(&table), seen);
+			what.table = cl_catalog_table(w->stmt->catalog, table);
+			own = new_keys_of(w->arena, parts, n, table, parent);
+			if (what.table)
+				TRY(find_any(w, &what, own.keys, own.n, taken));
+		}
+	return NULL;
+}
+
 struct err *
 gw_awaited_find_duplicate(struct gw_awaited *w, const struct cl_proposed *held,
     const struct gw_part *parts, uint32_t n, bool *taken)
 {
 	struct sql_get_req what = {
 	    .lock.strength = SQL_ROW_SHARE, .lock.wait = SQL_ROW_PEEK};
-	struct str pk, other, *others = NULL;
-	uint32_t table, of, n_others = 0, cap = 0;
-	bool inserts = false;
+	struct new_keys own;
+	uint32_t table;
+	struct str pk;
 	uint16_t slot;
 
 	if (!gw_has_level(w->stmt, CL_FEATURE_ROW_HOLDERS) ||
 	    !cl_key_split(held->rows->key, &table, &slot, &pk) ||
-	    !(what.table = cl_catalog_table(w->stmt->catalog, table)))
+	    !(what.table = cl_catalog_table(w->stmt->catalog, table)) ||
+	    !gw_rowlocks_of(w->stmt))
 		return NULL;
-	for (const struct gw_part *p = parts; p < parts + n; p++)
-		for (const struct cl_cond *c = p->conds;
-		     c < p->conds + p->n_conds; c++) {
-			if (c->kind != CL_COND_ABSENT ||
-			    !cl_key_split(c->key, &of, &slot, &other) ||
-			    of != table)
-				continue;
-			inserts |= str_eq(other, pk);
-			if (str_eq(other, pk) || n_others == NEW_KEYS_MAX)
-				continue;
-			others = arena_more(
-			    w->arena, others, n_others, &cap, sizeof other);
-			others[n_others++] = other;
-		}
-	if (!inserts || !gw_rowlocks_of(w->stmt))
+	if (held->failed == CL_ROW_KEY_SHARE && w->stmt->alone)
+		return await_new_keys(w, held->rows->key, parts, n, taken);
+	own = new_keys_of(w->arena, parts, n, table, held->rows->key);
+	if (!own.has_held)
 		return NULL;
 	back_off(w, held->rows->key);
-	TRY(find_any(w, &what, others, n_others, taken));
+	TRY(find_any(w, &what, own.keys, own.n, taken));
 	what.lock.wait = SQL_ROW_WRITERS;
 	return *taken ? NULL : find_any(w, &what, &pk, 1, taken);
 }

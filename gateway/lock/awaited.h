@@ -21,7 +21,8 @@ struct gw_awaited {
 struct gw_part;
 /* Call it before gw_awaited_add. If the held row is one that the parts insert,
  * it sets *taken if that key or another new one of its table has a row. It
- * waits for the held row's writer, but not for a mere lock. */
+ * waits for the held row's writer, but not for a mere lock. If the held row is
+ * a parent, it does so for all new keys. */
 struct err *gw_awaited_find_duplicate(struct gw_awaited *w,
     const struct cl_proposed *held, const struct gw_part *parts, uint32_t n,
     bool *taken);

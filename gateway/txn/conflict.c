@@ -7,6 +7,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source.h"
+#include "sql/bind/compatibility.h"
 
 #define PEEK_BATCH 1024u
 
@@ -258,6 +259,18 @@ compare_parents(struct gw_overlay_source *os, struct arena *a,
 	if (updated)
 		TRY(gw_keys_kept(os->cluster, a, t, changed, updated, &kept));
 	return kept ? NULL : gw_reads_changed(a);
+}
+
+struct sql_get_req
+gw_conflict_request(const struct gw_overlay_source *os, struct arena *a,
+    const struct sql_get_req *what)
+{
+	struct sql_get_req out = *what;
+
+	if (what->lock.stays && os->src.stmt->locks &&
+	    !sql_written_for(a, os->env, SQL_RELEASE_11))
+		out.lock.wait = SQL_ROW_THERE;
+	return out;
 }
 
 struct err *

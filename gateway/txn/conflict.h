@@ -12,6 +12,11 @@ struct err *gw_conflict_trace(struct sql_source *s, struct arena *a,
  * updated or deleted without a lock. False if the nodes do not answer. Neither
  * takes row locks nor waits for them. */
 bool gw_conflict_unlocked(struct sql_source *s);
+/* Returns the request for the cluster. A foreign key's check does not wait for
+ * an uncommitted parent. Release 0.5.0 did, and its programs can rely on the
+ * success. */
+struct sql_get_req gw_conflict_request(const struct gw_overlay_source *os,
+    struct arena *a, const struct sql_get_req *what);
 /* Compares the parents that a foreign key check has looked up with the block's
  * snapshot, if it has one. Clears found[i] for a parent that was inserted
  * since, unless the request admits it. Returns 40001 for one that was deleted

@@ -216,8 +216,10 @@ get_unless_abandoned(const struct getting *g, struct sql_row *rows, bool *found)
 	struct sql_source *below = g->os->below;
 	struct gw_stmt *s = g->os->src.stmt;
 	const struct cl_table *t = g->what->table;
-	struct err *e = below->ops->get(
-	    below, g->arena, g->what, g->keys, g->n, rows, found);
+	const struct sql_get_req what =
+	    gw_conflict_request(g->os, g->arena, g->what);
+	struct err *e =
+	    below->ops->get(below, g->arena, &what, g->keys, g->n, rows, found);
 
 	if (!e || !s->stale || !t->index || !t->index->deferrable ||
 	    !gw_entries_refused(s, s->catalog, t))

@@ -430,6 +430,18 @@ def a_trigger_that_keeps_its_row_passes_key_share_only_at_level_11() -> None:
     run(A, "rollback; drop function rck_keep cascade")
 
 
+@claim
+def a_check_waits_for_an_uncommitted_parent_only_at_level_11() -> None:
+    create("; create table rck_other (id int references rck)")
+    begin = "begin; set local skaidb.compatibility_level = '{}'"
+    run(B, begin.format(11))
+    equal(behind("insert into rck values (1)", "insert into rck_other values (1)"),
+          None)
+    run(A, "begin; insert into rck values (2)")
+    run(B, begin.format("current"))
+    equal(result(Later(B, "insert into rck_other values (1), (2)")), "23503")
+
+
 def create_with_serial(more: str = "") -> None:
     create("; create unique index on rck (tag); create sequence rck_id start 100"
            " owned by rck.id; alter table rck alter id set default nextval('rck_id');"

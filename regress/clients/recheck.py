@@ -607,6 +607,26 @@ def an_insert_that_waits_holds_its_earlier_keys_and_no_later_one() -> None:
 
 
 @claim
+def a_large_statement_that_waits_holds_the_lower_keys_and_no_higher_one() -> None:
+    create("; create index on rck (tag); create table rck_other as"
+           " select generate_series(1, 3000) as id;"
+           "insert into rck select id, -id, 0 from rck_other")
+    for sql in ("update rck set n = n + 1", "delete from rck where tag < 0",
+                "update rck set n = 1 from rck_other o where o.id = rck.id",
+                "merge into rck using rck_other o on o.id = rck.id"
+                " when matched then delete", "select from rck for update"):
+        run(A, "begin; select from rck where id = 1500 for update")
+        later = first_wait("begin; " + sql)
+        equal(result(Later(A, "select min(id), count(*) from"
+                           " (select id from rck for update skip locked) free")),
+              [(1500, 1501)], sql)
+        run(A, "rollback")
+        equal(later.end(), None, sql)
+        equal(one(B, "select count(*) from rck where n = 0"), 3000 * ("for" in sql))
+        run(B, "rollback")
+
+
+@claim
 def an_attempt_at_a_row_that_is_not_awaited_closes_no_cycle() -> None:
     """B searches for a deadlock each second, while A passes B's row again and again."""
     create()

@@ -1,7 +1,7 @@
 /* SELECT ... FOR UPDATE: rows are locked as they are given out, above the sort
  * and below the limit, so that nothing is locked that nobody gets. A batch has
  * only rows that the reader is sure to take (sql_pull_some), and is locked in
- * the order of ORDER BY.
+ * the order of ORDER BY, or else of the keys.
  *
  * Each row brings as its last outputs the base row that it was made of, which
  * has the key and the stamp of every row of a table to be locked.  Where others
@@ -59,7 +59,8 @@ struct lock {
 	struct sql_lock_batch batch; /* its items are `turns` */
 	struct lock_row **turns;     /* the rows, by rank */
 	bool waits;                  /* for the rows of one of its tables */
-	bool over;
+	struct sql_sorter *sorted;   /* of sort_input, or NULL */
+	bool begun, over;
 };
 
 /* ---- locking ---- */
@@ -154,6 +155,13 @@ lock_rows(struct sql_lock_batch *batch, size_t from, size_t n, bool *busy)
 	return NULL;
 }
 
+static void
+put_keys(const struct lock *l, const struct lock_row *r, struct buf *b)
+{
+	for (uint32_t i = 0; i < l->n_tables; i++)
+		buf_str(b, base_of(l, r)[l->tables[i].rel->lock_pos].u.s);
+}
+
 static int
 by_rank(const void *x, const void *y)
 {
@@ -179,9 +187,7 @@ break_ties(struct lock *l)
 		previous = buf_view(&b);
 		buf_init(&b, l->arena);
 		buf_be32(&b, place);
-		for (uint32_t i = 0; i < l->n_tables; i++)
-			buf_str(
-			    &b, base_of(l, r)[l->tables[i].rel->lock_pos].u.s);
+		put_keys(l, r, &b);
 		r->rank = buf_view(&b);
 	}
 	qsort(l->turns, l->n, sizeof *l->turns, by_rank);
@@ -258,13 +264,61 @@ pull_batch(struct lock *l)
 	while (l->n < most) {
 		struct val *row;
 
-		TRY(sql_pull_some(
-		    l->node.left, wanted ? wanted - l->n : 0, &row));
+		if (l->sorted)
+			TRY(sql_sorter_next(l->sorted, &(struct str){0}, &row));
+		else
+			TRY(sql_pull_some(
+			    l->node.left, wanted ? wanted - l->n : 0, &row));
 		l->over = !row;
 		if (!row)
 			return NULL;
 		l->rows[l->n++].vals =
 		    sql_row_copy(l->arena, row, l->q->n_outs);
+	}
+	return NULL;
+}
+
+static struct err *
+sort_row(struct lock *l, struct sql_sorter *sorter, const struct lock_row *r)
+{
+	struct buf order;
+
+	buf_init(&order, l->arena);
+	put_keys(l, r, &order);
+	return sql_sorter_add(sorter, buf_view(&order), r->vals);
+}
+
+/* Each batch is locked in key order. So that the batches are too, this sorts
+ * the first one together with all remaining rows. */
+static struct err *
+sort_input(struct lock *l)
+{
+	struct sql_sorter *sorter = sql_sorter_new(l->node.x, l->q->n_outs, 0);
+
+	for (;;) {
+		for (uint32_t i = 0; i < l->n; i++)
+			TRY(sort_row(l, sorter, &l->rows[i]));
+		if (l->over)
+			break;
+		TRY(pull_batch(l));
+	}
+	l->sorted = sorter;
+	return pull_batch(l);
+}
+
+static struct err *
+next_batch(struct lock *l)
+{
+	bool first = !l->begun;
+
+	l->begun = true;
+	TRY(pull_batch(l));
+	if (first && !l->over && !l->node.wanted && l->waits &&
+	    sql_may_sort_for_locks(l->node.x, l->q))
+		TRY(sort_input(l));
+	if (l->over) {
+		sql_sorter_free(l->sorted);
+		l->sorted = NULL;
 	}
 	return NULL;
 }
@@ -304,7 +358,7 @@ lock_next(struct sql_node *n, struct val **row)
 		}
 		if (l->over)
 			return NULL;
-		TRY(pull_batch(l));
+		TRY(next_batch(l));
 		TRY(lock_batch(l));
 	}
 	return NULL;

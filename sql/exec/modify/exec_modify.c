@@ -14,6 +14,7 @@
 #include "base/map.h"
 #include "cluster/hierarchy.h"
 #include "sql/bind/modify/carried.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/actions.h"
@@ -21,6 +22,7 @@
 #include "sql/exec/modify/strength.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/partition/route.h"
+#include "sql/exec/spill/sorter.h"
 #include "sql/exec/spill/store.h"
 #include "sql/plan/scan.h"
 #include "sql/trigger/fire.h"
@@ -64,6 +66,8 @@ struct modify {
 	bool locks_first; /* BEFORE ROW triggers see the target rows */
 	struct sql_steps steps;
 	struct sql_reader *stored; /* of store_input, or NULL */
+	struct sql_sorter *sorted; /* of sort_input, or NULL */
+	bool filled;               /* a batch has been full */
 	/* The correlated subqueries of the actions for unmatched and for
 	 * matched rows, and of RETURNING; NULL: none. */
 	struct sql_sites *sites[2], *returning_sites;
@@ -695,28 +699,99 @@ read_scanned(struct modify *m, struct item *it)
 	it->row = it->edit.old = sql_scan_stored(m->node.left, m->arena);
 }
 
+/* The values of a row before its key and its stamp. */
+static uint32_t
+input_width(const struct modify *m)
+{
+	return m->plain ? m->scan->width : m->joining->width;
+}
+
+/* A sorted row of a plain change has the same form. */
 static void
 read_joined(struct modify *m, const struct val *joined, struct item *it)
 {
-	uint32_t width = m->joining->width;
+	uint32_t width = input_width(m);
 
 	it->row = sql_row_copy(m->arena, joined, width + 2);
 	if (!it->row[width].null)
 		it->edit = (struct sql_edit){.key = it->row[width].u.s,
 		    .stamp = (cl_stamp)it->row[width + 1].u.i,
-		    .old = arena_dup(m->arena, it->row,
-			(m->ch->table->n_columns + 1) * sizeof *it->row)};
+		    .old = m->plain ? it->row
+				    : arena_dup(m->arena, it->row,
+					  (m->ch->table->n_columns + 1) *
+					      sizeof *it->row)};
+}
+
+static struct item *
+read_item(struct modify *m, const struct val *row, bool scanned)
+{
+	struct item *it = NEW(m->arena, struct item);
+
+	if (scanned)
+		read_scanned(m, it);
+	else
+		read_joined(m, row, it);
+	return it;
+}
+
+/* Unmatched rows come last, since they may take values that others give up. */
+static struct err *
+sort_item(struct modify *m, const struct item *it)
+{
+	uint32_t width = input_width(m);
+	struct val *row = it->row;
+	struct buf order;
+
+	if (m->plain) {
+		row = NEW_N(m->arena, struct val, width + 2);
+		memcpy(row, it->row, width * sizeof *row);
+		row[width] = val_str(EX_BYTEA, it->edit.key);
+		row[width + 1] = val_int(EX_INT8, (int64_t)it->edit.stamp);
+	}
+	buf_init(&order, m->arena);
+	buf_u8(&order, !it->edit.old);
+	buf_str(&order, it->edit.key);
+	return sql_sorter_add(m->sorted, buf_view(&order), row);
+}
+
+/* Each batch is locked in key order. So that the batches are too, this sorts
+ * the first one together with all remaining rows. */
+static struct err *
+sort_input(struct modify *m)
+{
+	m->sorted = sql_sorter_new(m->node.x, input_width(m) + 2, 0);
+	for (uint32_t i = 0; i < m->batch.n; i++)
+		TRY(sort_item(m, m->batch.list[i]));
+	m->batch = (struct items){0};
+	for (;;) {
+		struct val *row;
+
+		arena_reset(m->arena);
+		TRY(sql_pull(m->node.left, &row));
+		if (!row)
+			return NULL;
+		TRY(sort_item(m, read_item(m, row, m->plain)));
+	}
+}
+
+static struct err *
+end_batch(struct modify *m)
+{
+	struct sql_exec *x = m->node.x;
+	bool first = !m->filled;
+
+	m->filled = true;
+	return first && sql_may_sort_for_locks(x, m->ch->query) &&
+		       (m->locks_first || sql_takes_locks(x->src, m->arena))
+		   ? sort_input(m)
+		   : flush(m, false);
 }
 
 static struct err *
 add(struct modify *m, const struct val *row)
 {
-	struct item *it = NEW(m->arena, struct item);
+	struct item *it = read_item(m, row, m->plain && !m->sorted);
 
-	if (m->plain)
-		read_scanned(m, it);
-	else
-		read_joined(m, row, it);
 	if (it->edit.old && m->ch->system)
 		sql_system_read_version(m->ch, it->row, &it->edit);
 	push(m, &m->batch, it);
@@ -730,7 +805,7 @@ add(struct modify *m, const struct val *row)
 	if (m->batch.n < SQL_WRITE_BATCH &&
 	    arena_bytes(m->arena) < SQL_WRITE_BYTES)
 		return NULL;
-	return flush(m, false);
+	return end_batch(m);
 }
 
 /* ---- the node ---- */
@@ -790,6 +865,8 @@ static struct err *
 end(struct modify *m)
 {
 	m->steps.ended = true;
+	sql_sorter_free(m->sorted);
+	m->sorted = NULL;
 	TRY(flush(m, sql_change_ends_writes(m->node.x)));
 	for (size_t i = SQL_N_EVENTS; i-- > 0;)
 		TRY(sql_fire_after_statement(m->triggers[i]));
@@ -838,8 +915,12 @@ step(struct sql_node *n)
 	struct modify *m = (struct modify *)(void *)n;
 	struct val *row;
 
-	TRY(m->stored ? sql_reader_next(m->stored, &row)
-		      : sql_pull(m->node.left, &row));
+	if (m->sorted)
+		TRY(sql_sorter_next(m->sorted, &(struct str){0}, &row));
+	else if (m->stored)
+		TRY(sql_reader_next(m->stored, &row));
+	else
+		TRY(sql_pull(m->node.left, &row));
 	return row ? add(m, row) : end(m);
 }
 

@@ -229,6 +229,17 @@ sql_part_load_level(struct arena *a, const struct sql_env *env,
 	return fill_level(a, env, *out, layout, only);
 }
 
+static bool
+has_before_triggers(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_trigger *g;
+
+	for (size_t at = 0; (g = cl_trigger_each(c, cl_table_oid(t), &at));)
+		if (g->type & CL_TRIGGER_BEFORE && g->type & CL_TRIGGER_ROW)
+			return true;
+	return false;
+}
+
 static struct err *
 fill_tree(struct arena *a, const struct sql_env *env,
     struct sql_part_node *node, const struct cl_table *layout)
@@ -237,13 +248,12 @@ fill_tree(struct arena *a, const struct sql_env *env,
 	TRY(fill_level(a, env, node, layout, NULL));
 	for (uint32_t i = 0; i < node->n_children; i++) {
 		struct sql_part_node *child = node->children[i];
-		size_t at = 0;
 
 		if (child->table->partitioning.strategy)
 			TRY(fill_tree(a, env, child, layout));
-		node->has_triggers |=
-		    child->has_triggers || cl_trigger_each(env->catalog,
-					       cl_table_oid(child->table), &at);
+		node->has_before_triggers |=
+		    child->has_before_triggers ||
+		    has_before_triggers(env->catalog, child->table);
 		node->scope |=
 		    child->scope | cl_scope_of(child->table->placement);
 	}
@@ -271,8 +281,7 @@ fill_hierarchy(
 	for (uint32_t i = 0; i < root->n_children; i++) {
 		root->children[i] = NEW(a, struct sql_part_node);
 		root->children[i]->table = all[i];
-		root->has_triggers |= cl_trigger_each(c, cl_table_oid(all[i]),
-					  &(size_t){0}) != NULL;
+		root->has_before_triggers |= has_before_triggers(c, all[i]);
 	}
 }
 

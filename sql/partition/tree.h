@@ -56,7 +56,7 @@ struct sql_part_node {
 	struct sql_part_value *values; /* sorted, with NULL last */
 	uint32_t n_values;
 	/* sql_part_load sets these two for the tables below it. */
-	bool has_triggers;
+	bool has_before_triggers;       /* for each row */
 	uint64_t scope;                 /* their placements, as a cl_scope */
 	struct sql_part_call *tableoid; /* of a root, once it is bound */
 };

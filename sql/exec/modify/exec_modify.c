@@ -904,7 +904,7 @@ begin(struct sql_node *n)
 	if (m->plain)
 		return begin_plain(m);
 	if (m->ch->table->partitioning.strategy)
-		TRY(sql_route_has_triggers(
+		TRY(sql_route_has_before_triggers(
 		    m->node.x, m->ch->table, &m->locks_first));
 	return m->node.x->src->bit_by_bit ? store_input(m, &m->stored) : NULL;
 }

@@ -592,12 +592,13 @@ sql_route_has_extra(
 }
 
 struct err *
-sql_route_has_triggers(struct sql_exec *x, const struct cl_table *t, bool *out)
+sql_route_has_before_triggers(
+    struct sql_exec *x, const struct cl_table *t, bool *out)
 {
 	struct target *target;
 
 	TRY(load_target(x, t, &target));
-	*out = target->tree->has_triggers;
+	*out = target->tree->has_before_triggers;
 	return NULL;
 }
 
@@ -626,7 +627,7 @@ sql_route_triggers(struct sql_exec *x, const struct sql_change *ch,
 	if (e->old && cl_is_hierarchy(ch->table))
 		return fire_member(x, ch, a, e, keep);
 	TRY(load_target(x, ch->table, &target));
-	if (!target->tree->has_triggers)
+	if (!target->tree->has_before_triggers)
 		return NULL;
 	if (!e->old) {
 		TRY(route(x, ch->table, e->next, &l));

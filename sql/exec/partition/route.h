@@ -36,8 +36,8 @@ struct err *sql_route_cascade(struct sql_exec *x, const struct cl_table *root,
  * reads. */
 bool sql_route_has_extra(
     struct sql_exec *x, const struct cl_table *t, struct str key);
-/* Whether a partition of t has triggers. */
-struct err *sql_route_has_triggers(
+/* Whether a partition of t has BEFORE ROW triggers. */
+struct err *sql_route_has_before_triggers(
     struct sql_exec *x, const struct cl_table *t, bool *out);
 /* Whether the partition of that routed key has BEFORE ROW triggers for a
  * delete, or else for the update `ch`. */

@@ -201,7 +201,9 @@ def a_direct_load_starts_beside_a_writer_that_has_passed():
 def vacuum_full_skips_a_table_whose_partner_needs_its_rows():
     file = "select pg_relation_filenode('child')"
     for use, skips in (("update other set v = 1", False),
-                       ("delete from other where id = 2", True)):
+                       ("delete from other where id = 2", True),
+                       # Only the rewrite itself meets this one.
+                       ("comment on table other is 'held'", True)):
         owner, user = fresh(), Session("begin;" + use)
         before = owner.run(file)
         equal((owner.run("vacuum (full, skip_locked) child"), owner.run(file) == before,

@@ -230,6 +230,18 @@ def rollback_to_ends_the_wait_for_a_change():
 
 
 @claim
+def an_error_ends_the_wait_for_the_changes_since_the_last_savepoint():
+    owner, other = fresh(), Session()
+    owner.cur.execute("""
+        begin; alter table log add kept int; insert into log values (1, 1);
+        savepoint s; alter table log add undone int; alter table other add w int""")
+    done = other.blocked("insert into other values (2, 2)", owner)
+    equal((owner.run("select 1 / 0"), done.result(30),
+           owner.run("rollback to s; insert into log values (2, 2); commit"),
+           owner.run("table log order by 1")), ("22012", None, None, [(1, 1), (2, 2)]))
+
+
+@claim
 def rollback_to_keeps_the_wait_for_an_earlier_change():
     owner, other = fresh(), Session()
     owner.cur.execute("""

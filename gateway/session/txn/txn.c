@@ -56,8 +56,12 @@ static void
 unlock_failed(struct gw_session *s)
 {
 	if (s->n_savepoints) {
-		unlock_since(s,
-		    LIST_ENTRY(s->savepoints.prev, struct gw_savepoint, link));
+		const struct gw_savepoint *sp =
+		    LIST_ENTRY(s->savepoints.prev, struct gw_savepoint, link);
+
+		/* ROLLBACK TO reports a failure of this. */
+		(void)gw_txn_schema_cut(s, s->msg_arena, sp->schema);
+		unlock_since(s, sp);
 		return;
 	}
 	gw_uses_end_transaction(s->relations);

@@ -275,9 +275,7 @@ struct cl_check {
 	uint32_t number; /* in its OID; unique within its owner */
 	bool inherited;  /* only its inheritance parents declare it */
 	bool no_inherit;
-	/* Of a domain: it was added without stopping the writers, so some may
-	 * still commit values that they have not tested. */
-	bool unfenced;
+	bool unfenced; /* of a domain: older writers may still commit */
 };
 
 #define CL_COL_NOT_NULL (1u << 0)
@@ -307,9 +305,7 @@ struct cl_column {
 	/* The value of the column in rows that predate it: an enum cl_tag byte,
 	 * then the value as rows store it. Empty: NULL. */
 	struct str missing;
-	/* How rows store the records in its values, if a row type has changed
-	 * without a rewrite (expr/record/stored.h). */
-	struct str layouts;
+	struct str layouts; /* of its stored records (expr/record/stored.h) */
 	/* GENERATED ALWAYS AS (...) STORED, in the form of a CHECK condition;
 	 * NULL for an ordinary column. */
 	const struct cl_stored_sql *generated;

@@ -303,10 +303,16 @@ def reindex_shows_no_rows_that_are_newer_than_the_snapshot():
     begin = "begin isolation level repeatable read", "table rebuilt"
     session(*begin, "delete from rebuilt where id = 2", "reindex table rebuilt",
             "reindex table rebuilt", "commit")
-    cur = session(*begin)
-    cluster.query("delete from rebuilt where id = 1", gateway=1)
-    equal(error(cur, "reindex table rebuilt").pgcode, "40001")
-    cur.execute("rollback")
+    for write in "select", "insert into rebuilt (id) values (-2)":
+        cluster.query("insert into rebuilt (id) values (-1)")
+        cur = session(*begin, write, "table rebuilt order by id")
+        before = cur.fetchall()
+        cluster.query("delete from rebuilt where id = -1", gateway=1)
+        cur.execute("reindex table rebuilt; table rebuilt order by id")
+        equal(cur.fetchall(), before)
+        cur.execute("commit")
+        equal(cluster.query("table rebuilt order by id"),
+              [row for row in before if row[0] != -1])
 
 
 @claim

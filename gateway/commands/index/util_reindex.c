@@ -20,6 +20,8 @@
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
+#include "gateway/session/txn/txn_schema.h"
+#include "gateway/txn/overlay.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/view.h"
@@ -265,47 +267,84 @@ lacks_pkey_order(const struct gw_portal *p, const struct cl_table *t)
 	return false;
 }
 
-/* A block could not use a new index that is younger than its snapshot, and
- * would have to buffer all entry rows of a table whose rows it uses. Outside a
- * block, writers would wait for a build that follows a rewrite. */
-static bool
-needs_rewrite(const struct reindexing *x, const struct cl_table *t)
+enum method {
+	COPY_INDEXES,
+	/* A block could not use a new index that is younger than its snapshot,
+	 * and would have to buffer all entry rows of a table whose rows it
+	 * uses. But a rewrite cannot keep the rows of an older snapshot. */
+	PREFER_REWRITE,
+	REWRITE
+};
+
+/* Outside a block, writers would wait for a build that follows a rewrite. */
+static enum method
+method_for(const struct reindexing *x, const struct cl_table *t)
 {
 	const struct gw_stmt *s = &x->p->stmt;
+	const struct cl_catalog *c = x->p->env.catalog;
 	bool in_block = gw_pending_in_block(s);
+	bool uses_rows = in_block && gw_pending_uses_rows(s, t->id);
+	bool prefers = gw_txn_info(x->p->session).snapshot != NULL;
+	bool deferred;
 	const struct cl_index *index;
 
 	if (x->rewrites || cl_id_is_temp(t->id))
-		return true;
+		return REWRITE;
 	if (x->concurrently)
-		return false;
+		return COPY_INDEXES;
 	if (!gw_has_level(s, CL_FEATURE_ONLINE_DDL) || t->unverified ||
-	    t->outdated || gw_txn_info(x->p->session).snapshot ||
-	    (!in_block && gw_pending_active(s)))
-		return true;
+	    t->outdated || (!in_block && (prefers || gw_pending_active(s))) ||
+	    lacks_pkey_order(x->p, t))
+		return REWRITE;
 	/* Only a rewrite leaves out the entries of rows with deferred checks.
 	 */
-	if (sql_deferred_pending(x->p->arena, x->p->env.deferred,
-		cl_table_oid(t), &(struct sql_deferred_check){0}) &&
-	    !gw_pending_uses_rows(s, t->id))
-		return true;
-	for (size_t at = 0;
-	     (index = cl_index_each(x->p->env.catalog, t->id, &at));)
+	deferred = sql_deferred_pending(x->p->arena, x->p->env.deferred,
+	    cl_table_oid(t), &(struct sql_deferred_check){0});
+	if (deferred && (prefers || !gw_pending_uses_rows(s, t->id)))
+		return REWRITE;
+	for (size_t at = 0; (index = cl_index_each(c, t->id, &at));) {
+		bool buffers = uses_rows && cl_index_has_entries(index);
+
 		if (index->exclusion || sql_index_is_computed(index) ||
-		    (in_block && cl_index_has_entries(index) &&
-			gw_pending_uses_rows(s, t->id)))
-			return true;
-	return lacks_pkey_order(x->p, t);
+		    (buffers &&
+			(index->deferrable || cl_is_referred(c, index->id))))
+			return REWRITE;
+		prefers |= buffers;
+	}
+	return prefers ? PREFER_REWRITE : COPY_INDEXES;
+}
+
+/* Undoes the rewrite if the table has changed since the block's snapshot. */
+static struct err *
+try_rebuild(const struct reindexing *x, uint32_t table, bool *done)
+{
+	struct gw_session *s = x->p->session;
+	struct gw_overlay *block = x->p->stmt.pending->block;
+	struct gw_schema_mark schema = gw_txn_schema_mark(s);
+	struct gw_overlay_mark rows = gw_overlay_mark(block);
+	struct err *e = rebuild(x, table);
+
+	*done = !err_is(e, ERRCODE_SERIALIZATION_FAILURE) || x->p->stmt.stale ||
+		!gw_txn_info(s).snapshot;
+	if (*done)
+		return e;
+	gw_overlay_cut(block, rows);
+	return gw_txn_schema_cut(s, x->p->arena, schema);
 }
 
 static struct err *
 rebuild_table(struct reindexing *x, const struct cl_table *t)
 {
-	bool rewrites = needs_rewrite(x, t);
+	enum method method = method_for(x, t);
+	bool done = false;
 
-	if (!rewrites)
+	if (method == REWRITE)
+		return rebuild(x, t->id);
+	if (method == PREFER_REWRITE)
+		TRY(try_rebuild(x, t->id, &done));
+	if (!done)
 		TRY(replace_all(x, t));
-	return rewrites || x->rewrites ? rebuild(x, t->id) : NULL;
+	return x->rewrites ? rebuild(x, t->id) : NULL;
 }
 
 /* A partitioned table has its rows, and its index entries, in its partitions.

@@ -346,5 +346,8 @@
 /* The foreign key partners of a changed table get passive holds, and an
  * announcement can wait for more or less than the writes. */
 #define CL_FEATURE_KEY_HOLDS 12u
+/* The row locks of a locking clause have CL_LOCK_ONLY, and notes of writes have
+ * an intent. Workers know GW_TO_WRITE_LOCKED and users_get.searches. */
+#define CL_FEATURE_LOCKING_CLAUSES 12u
 
 #endif

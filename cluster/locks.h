@@ -91,13 +91,24 @@ cl_index_is_key(const struct cl_index *x)
 	return x->unique && !x->exclusion && !x->n_inputs && !x->where.len;
 }
 
-/* The table lock that a row lock implies.  A node cannot tell FOR UPDATE from
- * a write, because the transaction may write the row without asking again. */
-static inline enum cl_table_mode
-cl_mode_of_row_lock(enum cl_row_lock lock)
+/* A *strength*, as in LOCK, LOCK_ALL and lock_copy, is an enum cl_row_lock with
+ * this flag if the transaction tells the nodes before it writes the row. From
+ * CL_FEATURE_LOCKING_CLAUSES on. */
+#define CL_LOCK_ONLY 0x40u
+
+static inline enum cl_row_lock
+cl_row_lock_of(unsigned strength)
 {
-	return lock >= CL_ROW_NO_KEY_UPDATE ? CL_ROW_EXCLUSIVE
-					    : CL_ROW_SHARE_MODE;
+	return (enum cl_row_lock)(strength & ~CL_LOCK_ONLY);
+}
+
+/* Returns the table lock that a row lock of this strength implies. */
+static inline enum cl_table_mode
+cl_mode_of_row_lock(unsigned strength)
+{
+	return strength >= CL_ROW_NO_KEY_UPDATE && !(strength & CL_LOCK_ONLY)
+		   ? CL_ROW_EXCLUSIVE
+		   : CL_ROW_SHARE_MODE;
 }
 
 /* From CL_FEATURE_OBJECT_LOCKS on, lock.mode has flags above its enum
@@ -168,7 +179,8 @@ enum cl_table_step {
 	CL_AWAIT_READ = 2,    /* only wait until the table can be read */
 	/* The transaction has inserted rows without locking them.  Later
 	 * barriers wait for it, unless a barrier is already there. From
-	 * level 9 on, the request waits `wait_us` for that one. */
+	 * level 9 on, the request waits `wait_us` for that one. With an intent,
+	 * the transaction writes rows that it has locked with CL_LOCK_ONLY. */
 	CL_NOTE_INSERT = 3,
 	/* From level 9 on: wait for the writers in progress, and let
 	 * new ones pass until CL_BLOCK_WRITERS follows. */

@@ -446,6 +446,9 @@ static const struct sample {
     {CL_MSG_LOCK, &lock_msg,
 	"10 30313233343536373839616263646566 0100000000000000 01 01 "
 	"0200000000000000 03000000 01 01000000 0200 03000000 016b"},
+    {CL_MSG_LOCK,
+	&(const struct cl_lock){.strength = CL_ROW_UPDATE | CL_LOCK_ONLY},
+	"00 0000000000000000 00 43 0000000000000000 00000000 00"},
     {CL_MSG_LOCK_ALL, &lock_all_msg,
 	"0173 0100000000000000 02000000 0103 01 01000000 0200 03000000 016b"},
     {CL_MSG_CHANGE_ROW, &change_row_msg,
@@ -579,6 +582,9 @@ static const struct sample {
 	"8303000000000000"},
     {CL_MSG_SEQUENCE_USERS, &(const struct cl_sequence_users){{"s", 1}, 2, 3},
 	"0173 02000000 0300000000000000"},
+    {CL_MSG_USERS_GET, &(const struct cl_users_get){.searches = 1},
+	"00000000 00 0000000000000000 0000000000000000 00 00 00 "
+	"0000000000000000 0100000000000000"},
     {CL_MSG_USERS_GET,
 	&(const struct cl_users_get){.pid = 1,
 	    .step = 2,

@@ -1,3 +1,4 @@
+#include "cluster/locks.h"
 #include "cluster/msg.h"
 
 #include "cluster/t/vec.h"

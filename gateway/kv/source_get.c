@@ -276,8 +276,8 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 			gw_rowlocks_have(g->locks, g->what->table, g->keys[i],
 			    g->what->lock.strength, row.value,
 			    r < in->n_grants ? in->grants[r].token : 0);
-			gw_rowlocks_imply(g->locks, g->what->table->id,
-			    (enum cl_row_lock)b->lock.strength);
+			gw_rowlocks_imply(
+			    g->locks, g->what->table->id, b->lock.strength);
 		}
 		g->wants[i].done = true;
 		g->left--;
@@ -618,6 +618,8 @@ batch_send(struct get *g, struct batch *b)
 	    .holder = g->what->lock.holder};
 	if (g->what->lock.wait == SQL_ROW_NOWAIT && mutate("nowait_for_update"))
 		b->lock.strength = CL_ROW_UPDATE;
+	if (gw_table_only_locks(g->src->stmt, g->what))
+		b->lock.strength |= CL_LOCK_ONLY;
 	if (g->blocked_us && gw_has_level(g->src->stmt, CL_FEATURE_MONITORING))
 		b->lock.waited_us = b->sent_us - g->blocked_us;
 	b->lock.if_alone = g->busy && g->what->lock.if_alone &&

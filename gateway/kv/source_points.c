@@ -219,6 +219,13 @@ gw_points_read(struct gw_stmt *s, struct arena *a, struct gw_point *points,
 	    in->snapshot);
 }
 
+unsigned
+gw_point_strength(const struct gw_point *p)
+{
+	return (unsigned)(p->lock - SQL_ROW_KEY_SHARE) |
+	       (p->lock_only ? CL_LOCK_ONLY : 0);
+}
+
 static void
 send_lock(const struct asking *k, struct request *r, uint32_t savepoint)
 {
@@ -228,7 +235,7 @@ send_lock(const struct asking *k, struct request *r, uint32_t savepoint)
 
 	for (uint32_t i = 0; i < n; i++)
 		strengths[i] =
-		    (uint8_t)((k->points[r->at[i]].lock - SQL_ROW_KEY_SHARE) |
+		    (uint8_t)(gw_point_strength(&k->points[r->at[i]]) |
 			      (k->points[r->at[i]].if_absent ? CL_LOCK_IF_ABSENT
 							     : 0));
 	r->lock = (struct cl_lock_all){

@@ -14,7 +14,11 @@ struct gw_point {
 	struct str value; /* out: the stored row; empty if there is none */
 	uint64_t token;   /* out: of the lock */
 	bool if_absent;   /* the lock is refused if the key has a row */
+	bool lock_only;   /* the lock has CL_LOCK_ONLY */
 };
+
+/* Returns the strength of the point's lock (cluster/locks.h). */
+unsigned gw_point_strength(const struct gw_point *p);
 
 /* Reads n > 0 rows from s->snapshot, or else the newest ones. Returns false on
  * any failure. Yields. `overlap` may be NULL; it runs once the requests are

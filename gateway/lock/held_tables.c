@@ -3,7 +3,11 @@
 #include "gateway/lock/rowlocks_int.h"
 
 #include "base/map.h"
+#include "base/mutate.h"
+#include "cluster/oid.h"
 #include "cluster/pending.h"
+#include "gateway/lock/uses.h"
+#include "gateway/relay/relay.h"
 #include "gateway/worker/worker.h"
 
 #define FEW_TABLES 8u
@@ -19,10 +23,12 @@ is_confirmed(const struct gw_held_table *t)
 {
 	const struct gw_call *c = t->note;
 
-	return !c || (c->state == GW_CALL_DONE && c->result == GW_OK &&
-			 c->reply_kind == CL_MSG_OBJECTS_LOCKED &&
-			 ((const struct cl_objects_locked *)c->reply)->state ==
-			     CL_LOCKS_OK);
+	if (!c)
+		return !t->oid;
+	return c->state == GW_CALL_DONE && c->result == GW_OK &&
+	       c->reply_kind == CL_MSG_OBJECTS_LOCKED &&
+	       ((const struct cl_objects_locked *)c->reply)->state ==
+		   CL_LOCKS_OK;
 }
 
 static const struct gw_held_table *
@@ -74,7 +80,8 @@ has_table(const struct gw_rowlocks *l, uint32_t table, enum cl_table_mode mode,
 {
 	for (const struct gw_held_table *t = newest(l, table); t;
 	     t = older(l, t))
-		if (t->mode == mode && t->implied == implied && !t->note)
+		if (t->mode == mode && t->implied == implied && !t->note &&
+		    !t->oid)
 			return true;
 	return false;
 }
@@ -102,15 +109,31 @@ gw_rowlocks_in_table(const struct gw_rowlocks *l, uint32_t table)
 	return false;
 }
 
+static bool
+has_lock_only(const struct gw_rowlocks *l, uint32_t table)
+{
+	for (const struct gw_held_table *t = newest(l, table); t;
+	     t = older(l, t))
+		if (t->lock_only)
+			return true;
+	return false;
+}
+
+static void
+push_table(struct gw_rowlocks *l, struct gw_held_table t)
+{
+	l->tables = arena_more(l->arena, l->tables, l->n_tables, &l->cap_tables,
+	    sizeof *l->tables);
+	append_table(l, t);
+}
+
 static void
 add_table(struct gw_rowlocks *l, struct gw_held_table t)
 {
-	if (has_table(l, t.id, t.mode, t.implied))
-		return;
-	l->tables = arena_more(l->arena, l->tables, l->n_tables, &l->cap_tables,
-	    sizeof *l->tables);
 	t.savepoint = l->savepoint;
-	append_table(l, t);
+	if (t.lock_only ? !has_lock_only(l, t.id)
+			: !has_table(l, t.id, t.mode, t.implied))
+		push_table(l, t);
 }
 
 void
@@ -142,11 +165,12 @@ gw_rowlocks_trusts_barriers(const struct gw_rowlocks *l)
 }
 
 void
-gw_rowlocks_imply(struct gw_rowlocks *l, uint32_t table, enum cl_row_lock lock)
+gw_rowlocks_imply(struct gw_rowlocks *l, uint32_t table, unsigned strength)
 {
 	add_table(l, (struct gw_held_table){.id = table,
-			 .mode = cl_mode_of_row_lock(lock),
-			 .implied = true});
+			 .mode = cl_mode_of_row_lock(strength),
+			 .implied = true,
+			 .lock_only = strength & CL_LOCK_ONLY});
 }
 
 static void
@@ -163,34 +187,43 @@ list_writer(struct gw_rowlocks *l)
 	l->listed = true;
 }
 
-static void
-send_note(struct gw_rowlocks *l, uint32_t member, uint32_t table)
+/* Returns the table's entry for the note, or one without `note` if the member
+ * is unknown. */
+static struct gw_held_table
+begin_note(struct gw_rowlocks *l, uint32_t member, struct cl_table_lock m)
 {
 	struct gw_peer *peer = gw_peers_member(
 	    l->worker->peers, gw_catalog_now(l->worker->catalog), member);
-	struct cl_table_lock *m;
 	struct gw_call *call;
 
 	if (!peer)
-		return;
-	m = NEW(l->arena, struct cl_table_lock);
-	*m = (struct cl_table_lock){
-	    .session = str_of(l->session, sizeof l->session),
-	    .age = l->age,
-	    .savepoint = l->savepoint,
-	    .table = table,
-	    .step = CL_NOTE_INSERT};
+		return (struct gw_held_table){0};
+	m.session = str_of(l->session, sizeof l->session);
+	m.age = l->age;
+	m.step = CL_NOTE_INSERT;
 	call = NEW(l->arena, struct gw_call);
 	*call = (struct gw_call){.arena = l->arena, .wake = &l->noted};
 	arena_cleanup(l->arena, abandon_call, call);
-	add_table(l, (struct gw_held_table){.id = table,
-			 .mode = CL_ROW_EXCLUSIVE,
-			 .implied = true,
-			 .note = call,
-			 .noted_at = member});
 	list_writer(l);
 	gw_rowlocks_at(l, member);
-	gw_call_begin(peer, call, CL_MSG_TABLE_LOCK, m);
+	gw_call_begin(
+	    peer, call, CL_MSG_TABLE_LOCK, arena_dup(l->arena, &m, sizeof m));
+	return (struct gw_held_table){.id = m.table,
+	    .mode = CL_ROW_EXCLUSIVE,
+	    .savepoint = m.savepoint,
+	    .implied = true,
+	    .note = call,
+	    .noted_at = member};
+}
+
+static void
+send_note(struct gw_rowlocks *l, uint32_t member, uint32_t table)
+{
+	struct gw_held_table t = begin_note(l, member,
+	    (struct cl_table_lock){.savepoint = l->savepoint, .table = table});
+
+	if (t.note)
+		add_table(l, t);
 }
 
 void
@@ -216,6 +249,15 @@ gw_rowlocks_note_insert(
 	send_note(l, member, t->id);
 }
 
+static bool
+is_reachable(struct gw_worker *w, uint32_t member)
+{
+	struct gw_peer *p =
+	    gw_peers_member(w->peers, gw_catalog_now(w->catalog), member);
+
+	return p && !gw_peer_lost(p, CL_MSG_TABLE_LOCK);
+}
+
 uint32_t
 gw_rowlocks_any_node(const struct gw_rowlocks *l)
 {
@@ -223,15 +265,9 @@ gw_rowlocks_any_node(const struct gw_rowlocks *l)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	while ((o = cl_each(c, CL_MEMBER, &at))) {
-		struct gw_peer *p =
-		    o->u.member.witness
-			? NULL
-			: gw_peers_member(l->worker->peers, c, o->id);
-
-		if (p && !gw_peer_lost(p, CL_MSG_TABLE_LOCK))
+	while ((o = cl_each(c, CL_MEMBER, &at)))
+		if (!o->u.member.witness && is_reachable(l->worker, o->id))
 			return o->id;
-	}
 	return 0;
 }
 
@@ -253,12 +289,8 @@ send_late_notes(struct gw_rowlocks *l)
 static bool
 awaits_answer(struct gw_worker *w, const struct gw_held_table *t)
 {
-	struct gw_peer *p;
-
-	if (!t->note || t->note->state == GW_CALL_DONE)
-		return false;
-	p = gw_peers_member(w->peers, gw_catalog_now(w->catalog), t->noted_at);
-	return p && !gw_peer_lost(p, CL_MSG_TABLE_LOCK);
+	return t->note && t->note->state != GW_CALL_DONE &&
+	       is_reachable(w, t->noted_at);
 }
 
 /* Later writers register synchronously, so they cannot starve the caller. */
@@ -306,6 +338,120 @@ gw_rowlocks_note_now(struct gw_rowlocks *l, uint32_t table)
 		gw_rowlocks_note_later(l, table);
 	send_late_notes(l);
 }
+
+/* ---- writes of rows that were only locked ---- */
+
+bool
+gw_rowlocks_only_locks(const struct gw_rowlocks *l, uint32_t table)
+{
+	for (const struct gw_held_table *t = newest(l, table); t;
+	     t = older(l, t))
+		if (t->implied && t->mode == CL_ROW_EXCLUSIVE)
+			return false;
+	return has_lock_only(l, table);
+}
+
+/* Every node gets the note, since any of them may lead the rows by now, and
+ * must copy their locks as those of a writer. */
+static void
+report(struct gw_rowlocks *l, struct gw_held_table write, uint32_t except)
+{
+	const struct cl_catalog *c = gw_catalog_now(l->worker->catalog);
+	const struct cl_table_lock m = {.savepoint = write.savepoint,
+	    .table = write.id,
+	    .intent = cl_intent_pack((struct cl_intent){
+		write.id, CL_ROW_EXCLUSIVE, gw_rowlocks_passes(l, write.id)})};
+	const struct cl_object *o;
+
+	l->has_reported = true;
+	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));) {
+		struct gw_held_table t;
+
+		if (o->u.member.witness || o->id == except ||
+		    !is_reachable(l->worker, o->id))
+			continue;
+		t = begin_note(l, o->id, m);
+		t.oid = write.oid;
+		if (t.note)
+			push_table(l, t);
+	}
+}
+
+static void
+report_once(struct gw_rowlocks *l, uint32_t position)
+{
+	struct gw_held_table *t = &l->tables[position];
+
+	if (!t->oid || t->note || t->reported ||
+	    mutate("locked_write_unreported"))
+		return;
+	t->reported = true;
+	report(l, *t, 0);
+}
+
+void
+gw_rowlocks_begin_write(
+    struct gw_rowlocks *l, const struct cl_table *t, uint32_t noted_at)
+{
+	const struct gw_held_table write = {.id = t->id,
+	    .mode = CL_ROW_EXCLUSIVE,
+	    .savepoint = l->savepoint,
+	    .implied = true,
+	    .oid = noted_at ? 0 : cl_table_oid(t)};
+
+	push_table(l, write);
+	list_writer(l);
+	if (noted_at)
+		report(l, write, noted_at);
+}
+
+bool
+gw_rowlocks_can_be_asked(struct gw_worker *w)
+{
+	return w->relay &&
+	       gw_relay_await_catalog(w->relay, world_mono_us(w->world));
+}
+
+/* The lease ends long before a table lock gives up on the worker. */
+void
+gw_rowlocks_report_if_cut_off(struct gw_rowlocks *l)
+{
+	if (!l->listed || gw_rowlocks_can_be_asked(l->worker) ||
+	    mutate("silent_write_unreported"))
+		return;
+	for (uint32_t i = 0; !l->over && i < l->n_tables; i++)
+		report_once(l, i);
+}
+
+/* Later writers meet the gate, so they cannot starve its owner. */
+void
+gw_rowlocks_serve_gate(
+    struct gw_worker *w, const struct cl_users_get *m, struct buf *answer)
+{
+	bool answered = true;
+
+	if (m->step != GW_GATE_KEEP)
+		return;
+	LIST_FOREACH(at, &w->unlocked_writers)
+	{
+		struct gw_rowlocks *l =
+		    LIST_ENTRY(at, struct gw_rowlocks, link);
+
+		for (uint32_t i = 0; i < l->n_tables; i++) {
+			uint32_t oid = l->tables[i].oid;
+
+			if (!oid ||
+			    !(gw_uses_wanted(m, oid) & GW_TO_WRITE_LOCKED))
+				continue;
+			report_once(l, i);
+			answered &= !awaits_answer(w, &l->tables[i]);
+		}
+	}
+	if (!answered)
+		buf_u8(answer, 1);
+}
+
+/* ---- passing barriers ---- */
 
 /* A barrier whose mode conflicts with a lock of this transaction cannot have
  * been granted yet. */

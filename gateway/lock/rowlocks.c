@@ -259,6 +259,7 @@ renew(void *arg, struct arena *scratch)
 		watched.points = &row;
 		tell_all(l, CL_MSG_LOCK, &watched, CL_ROWS_RENEW_US);
 	}
+	gw_rowlocks_report_if_cut_off(l);
 	if (!l->over)
 		(void)tell_holders(l, CL_MSG_LOCK, &still, CL_ROWS_RENEW_US);
 	if (++l->turns % BARRIER_TURNS == 0 || l->barriers_in_doubt)
@@ -308,7 +309,8 @@ void
 gw_rowlocks_released(struct gw_rowlocks *l, uint32_t member)
 {
 	/* A renewal may have overtaken the answer and taken a lock again. */
-	if (l->renewal.running || l->had_barrier || l->n_noted)
+	if (l->renewal.running || l->had_barrier || l->n_noted ||
+	    l->has_reported)
 		return;
 	for (uint32_t i = 0; i < l->n; i++)
 		if (l->members[i] == member)

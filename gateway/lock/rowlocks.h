@@ -104,7 +104,22 @@ void gw_rowlocks_use_objects(
     struct gw_rowlocks *l, struct gw_object_locks *objects);
 /* Records the table lock that a row lock implies. */
 void gw_rowlocks_imply(
-    struct gw_rowlocks *l, uint32_t table, enum cl_row_lock lock);
+    struct gw_rowlocks *l, uint32_t table, unsigned strength);
+/* Returns whether it has rows there with CL_LOCK_ONLY, and has written none. */
+bool gw_rowlocks_only_locks(const struct gw_rowlocks *l, uint32_t table);
+/* Records that it writes such a table. If the member `noted_at` has accepted
+ * that, the other nodes get a note at once. With 0, all get theirs when a table
+ * lock asks for them. */
+void gw_rowlocks_begin_write(
+    struct gw_rowlocks *l, const struct cl_table *t, uint32_t noted_at);
+/* Returns whether the worker has the catalog lease, and so has missed no such
+ * request. Does not wait for the lease, but may yield. */
+bool gw_rowlocks_can_be_asked(struct gw_worker *w);
+/* Sends those notes for all transactions of the worker, if the letter has
+ * GW_TO_WRITE_LOCKED for their table. Adds to `answer` while a reachable node
+ * has yet to answer one. Does not yield. */
+void gw_rowlocks_serve_gate(
+    struct gw_worker *w, const struct cl_users_get *m, struct buf *answer);
 /* A block has inserted a row without locking it.  Notifies one node, so that
  * table locks wait for the transaction.  Does not wait for the answer. */
 void gw_rowlocks_note_insert(

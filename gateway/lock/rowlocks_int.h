@@ -54,6 +54,7 @@ struct gw_rowlocks {
 	uint32_t n_unlocked, cap_unlocked, n_noted;
 	struct list link; /* gw_worker.unlocked_writers, if `listed` */
 	bool listed;
+	bool has_reported; /* a write to all nodes */
 	struct gw_known_prefix prefixes[GW_PREFIXES];
 	uint32_t n_prefixes; /* ever noted */
 };
@@ -65,10 +66,18 @@ struct gw_held_table {
 	uint32_t savepoint;
 	bool implied; /* only by row locks */
 	bool barrier;
+	bool lock_only; /* implied by a row lock with CL_LOCK_ONLY */
+	/* Not 0 for a write of such rows that has asked no node, and for the
+	 * notes that have followed. */
+	uint32_t oid;
+	bool reported;              /* those notes have been sent */
 	const struct gw_call *note; /* if set, its answer confirms the entry */
 	uint32_t noted_at;          /* the node that got it */
 };
 
+/* Sends the notes for all writes that have asked no node, if the worker may be
+ * missing letters. May yield. */
+void gw_rowlocks_report_if_cut_off(struct gw_rowlocks *l);
 /* Removes the entries of the savepoint and of later ones. */
 void gw_rowlocks_forget_tables(struct gw_rowlocks *l, uint32_t savepoint);
 

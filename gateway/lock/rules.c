@@ -2,7 +2,7 @@
 
 #include "cluster/feature.h"
 
-enum cell { PASS, LESS, WAIT, MORE };
+enum cell { PASS, LESS, WAIT };
 
 static const struct rule {
 	enum cell read, snapshot, scan, locked, written;
@@ -18,14 +18,14 @@ static const struct rule {
 static unsigned
 if_awaited(enum cell cell, unsigned uses)
 {
-	return cell >= WAIT ? uses : 0;
+	return cell == WAIT ? uses : 0;
 }
 
 static unsigned
 writers(enum cell locked, enum cell written)
 {
 	return if_awaited(written,
-	    GW_IS_WRITING | (locked >= WAIT ? GW_HAS_WRITTEN : GW_HAS_CHANGED));
+	    GW_IS_WRITING | (locked == WAIT ? GW_HAS_WRITTEN : GW_HAS_CHANGED));
 }
 
 /* A rule that waits for plain readers waits for every user, so also for a
@@ -76,15 +76,17 @@ gw_rule_bits(enum gw_rule rule, enum gw_party party, uint32_t level)
 		return if_awaited(r->read, GW_MAY_READ_AGAIN) |
 		       (r->later & GW_TO_LOAD ? GW_WRITES_UNLOCKED : 0);
 	case GW_CONFLICTING_USERS:
-		return readers(r) |
-		       writers(
-			   r->locked == MORE ? PASS : r->locked, r->written);
+		return readers(r) | writers(r->locked, r->written);
 	case GW_NEWCOMERS:
 		return r->later;
 	case GW_NEWCOMERS_ABOVE:
 		return r->later & GW_TO_READ_LAZILY;
 	case GW_UNLOCKED_INSERTERS:
 		return if_awaited(r->written, GW_TO_INSERT_UNLOCKED);
+	case GW_ROW_LOCKERS:
+		return r->locked == PASS && level >= CL_FEATURE_LOCKING_CLAUSES
+			   ? if_awaited(r->written, GW_TO_WRITE_LOCKED)
+			   : 0;
 	}
 	UNREACHABLE();
 }

@@ -28,10 +28,11 @@ enum gw_party {
 	GW_PAST_READERS,
 	GW_UNBARRED_USERS,
 	GW_CONFLICTING_USERS, /* in PostgreSQL */
-	/* These three give the intents (enum gw_intent) of a lasting gate. */
+	/* These four give the intents (enum gw_intent) of a lasting gate. */
 	GW_NEWCOMERS,
 	GW_NEWCOMERS_ABOVE,
-	GW_UNLOCKED_INSERTERS
+	GW_UNLOCKED_INSERTERS,
+	GW_ROW_LOCKERS
 };
 
 /* Returns the uses (enum gw_use) of the party that the rule waits for, with its

@@ -194,6 +194,39 @@ gw_implied_mode(const struct sql_need *n)
 	return CL_ROW_SHARE_MODE;
 }
 
+enum cl_table_mode
+gw_statement_mode(const struct gw_stmt *s, const struct cl_table *t)
+{
+	enum cl_table_mode strongest = CL_ACCESS_SHARE;
+
+	for (const struct sql_need *n = s->needs; n; n = n->next) {
+		enum cl_table_mode mode = gw_implied_mode(n);
+		const struct cl_table *named =
+		    mode > strongest && !n->system
+			? cl_catalog_table(s->catalog, n->id)
+			: NULL;
+
+		if (named && cl_descends_from(s->catalog, t, named))
+			strongest = mode;
+	}
+	return strongest;
+}
+
+/* That is a locking clause, unless its statement also writes the table; or the
+ * request by which COMMIT confirms the locks of one. */
+bool
+gw_table_only_locks(const struct gw_stmt *s, const struct sql_get_req *what)
+{
+	if (what->lock.strength < SQL_ROW_NO_KEY_UPDATE ||
+	    !gw_has_level(s, CL_FEATURE_LOCKING_CLAUSES))
+		return false;
+	if (what->lock.relies)
+		return what->in_snapshot &&
+		       gw_statement_mode(s, what->table) < CL_ROW_EXCLUSIVE;
+	return what->lock.wait == SQL_ROW_NOWAIT && s->locks &&
+	       gw_rowlocks_in_table(s->locks, what->table->id);
+}
+
 /* A waiting read has no place in a queue. If it also waited for later holders,
  * a series of table locks would starve it. */
 static bool
@@ -210,25 +243,14 @@ gw_table_intent(const struct gw_stmt *s, const struct sql_read *what)
 {
 	const struct gw_rowlocks *l = s->locks ? s->locks : s->ops->locks;
 	const struct cl_table *t = what->table;
-	struct cl_intent i = {.table = t->index ? t->index->table : t->id,
-	    .mode = CL_ACCESS_SHARE};
+	struct cl_intent i = {.table = t->index ? t->index->table : t->id};
 
 	if (!s->needs || !what->in_snapshot || s->atomic_locks ||
 	    has_awaited(s, i.table) ||
 	    !gw_has_level(s, CL_FEATURE_IMPLIED_LOCKS) ||
 	    mutate("read_without_intent"))
 		return 0;
-	t = cl_catalog_table(s->catalog, i.table);
-	for (const struct sql_need *n = s->needs; n; n = n->next) {
-		enum cl_table_mode mode = gw_implied_mode(n);
-		const struct cl_table *named =
-		    mode > i.mode && !n->system
-			? cl_catalog_table(s->catalog, n->id)
-			: NULL;
-
-		if (named && cl_descends_from(s->catalog, t, named))
-			i.mode = mode;
-	}
+	i.mode = gw_statement_mode(s, cl_catalog_table(s->catalog, i.table));
 	i.passes = l ? gw_rowlocks_passes(l, i.table) : 0;
 	/* Its own lock already excludes every holder that could write. */
 	if (i.mode == CL_ACCESS_SHARE ||
@@ -425,7 +447,8 @@ set_barriers(struct locking *k, enum cl_table_step step)
 		gw_rowlocks_at(locks, st.members[i]);
 	asked = st.n;
 	TRY(step_run(&st));
-	if (k->mode != CL_SCHEMA_CHANGE && st.granted + st.n < asked)
+	if (k->mode != CL_SCHEMA_CHANGE && step != CL_AWAIT_WRITERS &&
+	    st.granted + st.n < asked)
 		gw_rowlocks_doubt_barriers(locks);
 	/* A node that stops leaves its row locks with others, which may have
 	 * answered before they had them. */
@@ -655,11 +678,11 @@ gw_table_try_barriers(struct gw_stmt *s, struct arena *a,
 
 /* ---- waiting without stopping writers ---- */
 
-struct err *
-gw_table_await_writers(
-    struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us)
+static struct err *
+await_conflicting(struct gw_stmt *s, struct arena *a, uint32_t id,
+    enum cl_table_mode mode, uint64_t writers_us)
 {
-	struct locking k = locking_of(s, a, id, STR_NONE, CL_SCHEMA_CHANGE);
+	struct locking k = locking_of(s, a, id, STR_NONE, mode);
 	uint32_t before;
 	struct err *e;
 
@@ -670,12 +693,28 @@ gw_table_await_writers(
 	k.timeout_at_us = gw_lock_timeout_at(s);
 	k.writers_until_us = now_us(s) + writers_us;
 	/* CL_AWAIT_WRITERS would open a barrier that the session holds. */
-	e = set_barriers(
-	    &k, gw_rowlocks_has_table(s->locks, id, CL_SCHEMA_CHANGE)
-		    ? CL_BLOCK_WRITERS
-		    : CL_AWAIT_WRITERS);
+	e = set_barriers(&k, gw_rowlocks_has_table(s->locks, id, mode)
+				 ? CL_BLOCK_WRITERS
+				 : CL_AWAIT_WRITERS);
 	gw_rowlocks_back(s->locks, before);
 	return e;
+}
+
+struct err *
+gw_table_await_writers(
+    struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us)
+{
+	return await_conflicting(s, a, id, CL_SCHEMA_CHANGE, writers_us);
+}
+
+struct err *
+gw_table_await_changers(
+    struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us)
+{
+	return await_conflicting(s, a, id,
+	    gw_has_level(s, CL_FEATURE_LOCKING_CLAUSES) ? CL_SHARE
+							: CL_SCHEMA_CHANGE,
+	    writers_us);
 }
 
 /* Waits for the open writers, and then stops new ones, table by table, for
@@ -769,6 +808,65 @@ gw_tables_lock_when_idle(struct gw_stmt *s, struct arena *a,
 	return NULL;
 }
 
+/* Waits at one node for the table's barriers, and makes later ones wait for the
+ * transaction. Clears *member if that node does not answer. */
+static struct err *
+note_writer(struct gw_stmt *s, struct arena *a, struct gw_rowlocks *l,
+    struct cl_table_lock m, uint32_t *member)
+{
+	struct step st = {.stmt = s,
+	    .arena = a,
+	    .msg = m,
+	    .members = member,
+	    .n = 1,
+	    .until_us = gw_lock_timeout_at(s)};
+
+	st.msg.age = gw_rowlocks_age(l);
+	st.msg.savepoint = gw_rowlocks_savepoint_now(l);
+	st.msg.step = CL_NOTE_INSERT;
+	gw_rowlocks_at(l, *member);
+	TRY(step_run(&st));
+	if (!st.granted)
+		*member = 0;
+	return st.n ? gw_lock_timeout_error(a) : NULL;
+}
+
+static bool
+may_meet_lock(const struct gw_stmt *s, const struct cl_table *t)
+{
+	return !s->view || !s->view->uses ||
+	       !gw_rowlocks_can_be_asked(s->worker) ||
+	       (gw_gates_keep(
+		    s->view->uses, cl_table_oid(t), GW_TO_WRITE_LOCKED) &&
+		   !mutate("locked_write_passes"));
+}
+
+bool
+gw_table_write_may_wait(const struct gw_stmt *s, const struct cl_table *t)
+{
+	return s->locks && gw_rowlocks_only_locks(s->locks, t->id) &&
+	       may_meet_lock(s, t);
+}
+
+struct err *
+gw_table_begin_write(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	struct gw_rowlocks *l = s->locks;
+	struct cl_table_lock m = {.table = t->id};
+	uint32_t member;
+
+	if (!l || !gw_rowlocks_only_locks(l, t->id))
+		return NULL;
+	member = may_meet_lock(s, t) ? gw_rowlocks_any_node(l) : 0;
+	m.intent = cl_intent_pack((struct cl_intent){
+	    t->id, CL_ROW_EXCLUSIVE, gw_rowlocks_passes(l, t->id)});
+	if (member)
+		TRY(note_writer(s, a, l, m, &member));
+	gw_rowlocks_begin_write(l, t, member);
+	return member ? gw_table_waited(s, a) : NULL;
+}
+
 struct err *
 gw_table_register_writer(
     struct gw_stmt *s, struct arena *a, uint32_t table, bool *waited)
@@ -777,7 +875,6 @@ gw_table_register_writer(
 	struct gw_rowlocks *l =
 	    s->atomic_locks ? s->atomic_locks : gw_rowlocks_of(&own);
 	uint32_t member;
-	struct step st = {.stmt = s, .arena = a, .members = &member, .n = 1};
 
 	if (!l || cl_id_is_temp(table) ||
 	    !gw_has_level(s, CL_FEATURE_ONLINE_DDL) ||
@@ -791,16 +888,9 @@ gw_table_register_writer(
 		gw_rowlocks_note_later(l, table);
 		return NULL;
 	}
-	st.msg = (struct cl_table_lock){.age = gw_rowlocks_age(l),
-	    .savepoint = gw_rowlocks_savepoint_now(l),
-	    .table = table,
-	    .step = CL_NOTE_INSERT};
-	st.until_us = gw_lock_timeout_at(s);
-	gw_rowlocks_at(l, member);
-	TRY(step_run(&st));
-	if (st.n)
-		return gw_lock_timeout_error(a);
-	if (st.granted)
+	TRY(note_writer(
+	    s, a, l, (struct cl_table_lock){.table = table}, &member));
+	if (member)
 		gw_rowlocks_imply(l, table, CL_ROW_UPDATE);
 	else
 		gw_rowlocks_note_later(l, table);

@@ -39,6 +39,18 @@ struct err *gw_table_try_barriers(struct gw_stmt *s, struct arena *a,
 
 /* Returns the table lock that a statement with this need implies. */
 enum cl_table_mode gw_implied_mode(const struct sql_need *n);
+/* Returns the strongest of those for the table and its ancestors. */
+enum cl_table_mode gw_statement_mode(
+    const struct gw_stmt *s, const struct cl_table *t);
+/* Returns whether the get's row locks have CL_LOCK_ONLY. */
+bool gw_table_only_locks(
+    const struct gw_stmt *s, const struct sql_get_req *what);
+/* Before a write: takes the ROW EXCLUSIVE that such locks lack. It asks a node
+ * only if a table lock may conflict, and may then fail as gw_table_waited. */
+struct err *gw_table_begin_write(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* Returns whether that call would ask a node. */
+bool gw_table_write_may_wait(const struct gw_stmt *s, const struct cl_table *t);
 /* Returns the packed cl_intent for a read of the statement, or 0. */
 uint64_t gw_table_intent(const struct gw_stmt *s, const struct sql_read *what);
 /* Waits until the node, which has refused a read with CL_REFUSE_LOCKED, lets
@@ -68,6 +80,9 @@ struct err *gw_table_waited(struct gw_stmt *s, struct arena *a);
 /* Waits up to `writers_us` for the transactions that have written the table or
  * sequence so far. New writers do not wait. */
 struct err *gw_table_await_writers(
+    struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us);
+/* The same, but passes the transactions that have only locked rows. */
+struct err *gw_table_await_changers(
     struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us);
 /* For CONCURRENTLY: takes `mode` at the lock manager, and sets barriers at a
  * moment when the tables have no writers. It aborts no writer, and delays new

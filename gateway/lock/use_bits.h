@@ -78,7 +78,10 @@ enum gw_intent {
 	GW_TO_WRITE_VIEW = 256,
 	GW_TO_ONLY_INSERT = 512, /* it needs none of the relation's rows */
 	/* Only in a lasting gate, where it replaces GW_TO_READ_THEN_WRITE. */
-	GW_OWNER_IS_IDLE = 1024
+	GW_OWNER_IS_IDLE = 1024,
+	/* Only in a lasting gate, and stops no session. The first write after a
+	 * locking clause then asks a node. */
+	GW_TO_WRITE_LOCKED = 2048
 };
 
 #endif

@@ -7,6 +7,7 @@
 #include "cluster/oid.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/partner_uses.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -29,8 +30,10 @@ struct access {
 struct use {
 	uint32_t oid;
 	struct access read, write, lock;
-	struct access change;      /* as `write`, but without mere row locks */
-	struct access removal;     /* of referenced keys */
+	struct access change;  /* as `write`, but without mere row locks */
+	struct access removal; /* of referenced keys */
+	/* Of a partition, by statements that would lock or change its rows. */
+	struct access search, search_to_change;
 	uint64_t load_statement;   /* the last COPY */
 	uint64_t needed_statement; /* the last one that names it for its rows */
 	bool read_in_block, without_key, overtaken;
@@ -208,6 +211,17 @@ gw_uses_lock(struct gw_uses *u, uint32_t oid)
 }
 
 static void
+note_search(const struct gw_stmt *s, const struct cl_table *t, struct use *x)
+{
+	enum cl_table_mode mode = gw_statement_mode(s, t);
+
+	if (mode >= CL_ROW_SHARE_MODE)
+		(void)note_access(s->view->uses, &x->search);
+	if (mode == CL_ROW_EXCLUSIVE)
+		(void)note_access(s->view->uses, &x->search_to_change);
+}
+
+static void
 reach_table(const struct gw_stmt *s, const struct cl_table *t, unsigned to)
 {
 	bool writes = to & GW_TO_WRITE;
@@ -221,6 +235,8 @@ reach_table(const struct gw_stmt *s, const struct cl_table *t, unsigned to)
 		(void)note_access(s->view->uses, writes ? &x->write : &x->read);
 		x->may_write_later |=
 		    (s->view->uses->intent & GW_TO_READ_THEN_WRITE) != 0;
+		if (!writes)
+			note_search(s, t, x);
 		if (to != GW_TO_WRITE)
 			return;
 		(void)note_access(s->view->uses, &x->change);
@@ -312,6 +328,10 @@ gw_uses_back(struct gw_uses *u, uint32_t savepoint)
 			x->removal = (struct access){0};
 		if (x->lock.savepoint >= savepoint)
 			x->lock = (struct access){0};
+		if (x->search.savepoint >= savepoint)
+			x->search = (struct access){0};
+		if (x->search_to_change.savepoint >= savepoint)
+			x->search_to_change = (struct access){0};
 	}
 }
 
@@ -434,6 +454,14 @@ passes_writer(const struct gw_uses *u, const struct use *x,
 	       gw_letter_spares_partner(u->worker, m, x->oid, u->in_snapshot);
 }
 
+static bool
+has_searched(const struct gw_uses *u, const struct use *x, unsigned wanted)
+{
+	return wanted & (GW_HAS_WRITTEN | GW_HAS_CHANGED) &&
+	       is_of_earlier_statement(
+		   u, spares_locks(wanted) ? &x->search_to_change : &x->search);
+}
+
 /* Returns whether the letter waits for the running statement. */
 static bool
 is_running_user(const struct gw_uses *u, const struct use *x,
@@ -525,7 +553,8 @@ is_user(
 				  wanted & GW_IS_READING ? NULL : m);
 		enum gw_stake stake;
 
-		if (is_running_user(u, x, m, wanted))
+		if (is_running_user(u, x, m, wanted) ||
+		    (m->searches && has_searched(u, x, wanted)))
 			out->oid = x->oid;
 		if (!cursor && !(wanted & lasting_uses(u, x)) &&
 		    !needs_partner(u, x, m, wanted))
@@ -1017,7 +1046,8 @@ add_uses(struct page *p, const struct gw_uses *u)
 		l.mode = CL_ACCESS_SHARE;
 		if (u->items[i].read.first_portal)
 			add_lock(p, u, l);
-		l.mode = CL_ROW_EXCLUSIVE;
+		l.mode = u->items[i].change.first_portal ? CL_ROW_EXCLUSIVE
+							 : CL_ROW_SHARE_MODE;
 		if (u->items[i].write.first_portal)
 			add_lock(p, u, l);
 	}

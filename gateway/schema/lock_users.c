@@ -4,7 +4,11 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/relay/relay.h"
 #include "gateway/schema/pending_int.h"
+#include "gateway/worker/retry.h"
+
+#include <stdlib.h>
 
 static struct gw_user_wait
 users_of(const struct gw_lock_request *r, enum gw_party party)
@@ -36,20 +40,65 @@ has_barrier(const struct gw_lock_request *r)
 	return false;
 }
 
-/* An INSERT without a key asks no node, and would pass the lock. */
-static void
-warn_inserters(const struct gw_lock_request *r)
+static int
+by_oid(const void *x, const void *y)
 {
-	struct gw_user_wait w = {.stmt = r->stmt, .arena = r->arena};
+	const struct cl_relation_uses *a = x, *b = y;
+
+	return (a->oid > b->oid) - (a->oid < b->oid);
+}
+
+/* Returns once the nodes know all writes of the rows that locking clauses have
+ * locked. A worker cannot wait while it handles a letter, so this polls. */
+static struct err *
+await_notes(const struct gw_user_wait *w)
+{
+	struct gw_stmt *s = w->stmt;
+	const struct cl_users_get m = {.step = GW_GATE_KEEP,
+	    .relations = w->relations,
+	    .n_relations = w->n < CL_RELATIONS_MAX ? w->n : CL_RELATIONS_MAX};
+
+	qsort(w->relations, w->n, sizeof *w->relations, by_oid);
+	for (unsigned tries = 1;; tries++) {
+		uint64_t until_us = s->deadline_us + CL_RELAY_SILENT_US;
+		const struct cl_relay_sent *sent =
+		    gw_relay_send(s->worker->relay, w->arena,
+			&(struct gw_letter){0, CL_MSG_USERS_GET, &m,
+			    until_us < s->end_us ? until_us : s->end_us});
+
+		if (!sent)
+			return gw_relay_unreached(s, w->arena);
+		if (!sent->n_answers)
+			break;
+		TRY(gw_retry(s, w->arena, tries,
+		    "A gateway did not register its open writers."));
+	}
+	gw_stmt_progress(s);
+	return NULL;
+}
+
+/* An INSERT without a key asks no node, and would pass the lock. Neither does a
+ * write after a locking clause, which the nodes take for a mere row lock. */
+static struct err *
+warn_writers(const struct gw_lock_request *r, bool inserters)
+{
+	struct gw_user_wait all = {.stmt = r->stmt, .arena = r->arena};
+	struct gw_user_wait lockers = all;
+	enum gw_rule rule = gw_rule_of_lock(r->mode);
 
 	for (uint32_t i = 0; i < r->n; i++) {
 		const struct cl_object *o = r->relations[i];
 
-		if (o->kind == CL_TABLE && !cl_table_has_key(&o->u.table))
-			gw_users_add(&w, cl_object_oid(o),
-			    gw_rule_of_lock(r->mode), GW_UNLOCKED_INSERTERS);
+		if (o->kind != CL_TABLE)
+			continue;
+		if (inserters && !cl_table_has_key(&o->u.table))
+			gw_users_add(&all, cl_object_oid(o), rule,
+			    GW_UNLOCKED_INSERTERS);
+		gw_users_add(&all, cl_object_oid(o), rule, GW_ROW_LOCKERS);
+		gw_users_add(&lockers, cl_object_oid(o), rule, GW_ROW_LOCKERS);
 	}
-	gw_gate_keep(&r->stmt->pending->lasting_gate, &w);
+	gw_gate_keep(&r->stmt->pending->lasting_gate, &all);
+	return lockers.n ? await_notes(&lockers) : NULL;
 }
 
 /* Readers and writers without row locks go on while the request is queued,
@@ -83,6 +132,7 @@ refuse_beside(const struct gw_lock_request *r, enum gw_party party)
 {
 	struct gw_user_wait w = users_of(r, party);
 
+	w.counts_searches = gw_has_level(r->stmt, CL_FEATURE_LOCKING_CLAUSES);
 	if (!gw_users_any(&w) || mutate("nowait_ignores_users"))
 		return NULL;
 	return ERR(r->arena, ERRCODE_LOCK_NOT_AVAILABLE,
@@ -96,9 +146,8 @@ refuse_beside(const struct gw_lock_request *r, enum gw_party party)
 static struct err *
 lock_at_once(const struct gw_lock_request *r)
 {
-	if (r->ignores_users)
-		return r->lock(r);
 	TRY(refuse_beside(r, GW_CONFLICTING_USERS));
+	TRY(warn_writers(r, false));
 	TRY(r->lock(r));
 	return refuse_beside(r, GW_PAST_READERS);
 }
@@ -108,14 +157,18 @@ gw_lock_among_users(const struct gw_lock_request *r)
 {
 	struct gw_user_wait readers;
 
-	if (r->mode < CL_SHARE || !gw_pending_awaits_users(r->stmt))
+	if (r->mode < CL_SHARE || !r->stmt->pending)
 		return r->lock(r);
+	if (r->ignores_users || !gw_pending_awaits_users(r->stmt)) {
+		TRY(warn_writers(r, false));
+		return r->lock(r);
+	}
 	if (r->nowait)
 		return lock_at_once(r);
 	readers = users_of(r, GW_PAST_READERS);
 	if (has_barrier(r))
 		readers.overtakes = GW_STAKE_TRANSACTION;
 	TRY(gw_users_await(&readers));
-	warn_inserters(r);
+	TRY(warn_writers(r, true));
 	return r->mode > CL_SHARE ? lock_alone(r) : r->lock(r);
 }

@@ -562,7 +562,8 @@ begin_waiting(struct waiting *w, struct gw_user_wait *what)
 	    .stmt = what->stmt,
 	    .letter = {.pid = cl_session_pid(what->stmt->ops->session),
 		.relations = all,
-		.n_relations = n},
+		.n_relations = n,
+		.searches = what->counts_searches},
 	    .timeout_at_us = gw_lock_timeout_at(what->stmt),
 	    .until_us = what->until_us ? what->until_us : WORLD_FOREVER};
 	if (n <= CL_RELATIONS_MAX)

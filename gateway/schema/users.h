@@ -26,6 +26,7 @@ struct gw_user_wait {
 	enum cl_table_mode mode;
 	bool
 	    spares_locks; /* they get no barriers, which row locks would meet */
+	bool counts_searches; /* as users_get.searches */
 	uint64_t until_us; /* then the wait ends in spite of users; 0: never */
 };
 

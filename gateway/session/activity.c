@@ -462,7 +462,7 @@ add_holder(struct arena *a, const struct gw_session *s,
 	const struct gw_rowlocks *locks = s->locks ? s->locks : s->ops.locks;
 	const struct gw_overlay *o = s->overlay;
 
-	if (!locks || !gw_rowlocks_writes_table(locks, m->table))
+	if (!locks || !gw_rowlocks_in_table(locks, m->table))
 		return;
 	if (!o && s->nesting.own_source)
 		o = gw_overlay_source_buffer(s->nesting.own_source);

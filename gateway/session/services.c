@@ -4,6 +4,7 @@
 #include "cluster/oid.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/lock/registration.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/lock/uses.h"
 #include "gateway/relay/marker.h"
 #include "gateway/replication/journal.h"
@@ -26,6 +27,14 @@
 #define LEASE_WAIT_US 10000000u
 
 static void
+serve_users(
+    struct gw_worker *w, const struct cl_users_get *m, struct buf *answer)
+{
+	gw_uses_serve(w, m, answer);
+	gw_rowlocks_serve_gate(w, m, answer);
+}
+
+static void
 letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 {
 	struct gw_services *v = arg;
@@ -35,7 +44,7 @@ letter_ev(void *arg, uint16_t kind, const void *msg, struct buf *answer)
 	else if (kind == GW_LETTER_SURVEY)
 		gw_outbox_report(v->outbox, answer);
 	else if (kind == CL_MSG_USERS_GET)
-		gw_uses_serve(v->w, msg, answer);
+		serve_users(v->w, msg, answer);
 	else if (kind == CL_MSG_USES_GET)
 		gw_uses_serve_list(v->w, msg, answer);
 	else if (kind == GW_LETTER_REGISTER)

@@ -241,7 +241,8 @@ ask(const struct wanting *w, struct arena *a, struct sql_overlap *overlap)
 	for (uint32_t i = 0; i < w->n; i++)
 		points[i] = (struct gw_point){w->wants[i].table,
 		    w->wants[i].key, w->wants[i].lock, STR_NONE, 0,
-		    w->wants[i].yields ||
+		    .if_absent =
+			w->wants[i].yields ||
 			(w->predicted && w->wants[i].lock > SQL_ROW_KEY_SHARE)};
 	if (!gw_points_lock(w->stmt, a, points, w->n, overlap))
 		return;

@@ -6,6 +6,7 @@
 #include "expr/exclusion/footprint.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_int.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/txn/ahead.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/usage.h"
@@ -80,14 +81,29 @@ is_supported(const struct cl_table *t)
 	return !t->open && !t->series.window_us && !ex_is_exclusion(t);
 }
 
+static struct str
+row_name(const struct gw_guesses *g, uint32_t table, struct str key)
+{
+	g->name->len = 0;
+	buf_be32(g->name, table);
+	buf_str(g->name, key);
+	return buf_view(g->name);
+}
+
 struct err *
 gw_guesses_admit(
     struct gw_guesses *g, struct arena *a, const struct sql_write *w, size_t n)
 {
-	for (size_t i = 0; g && i < n; i++)
+	for (size_t i = 0; g && i < n; i++) {
+		struct gw_guess_row *r =
+		    map_get(g->rows, row_name(g, w[i].table->id, w[i].key));
+
 		if (!is_supported(w[i].table) || w[i].leaves ||
 		    w[i].moves_to.len)
 			return gw_guesses_reject(g, a);
+		if (r)
+			r->use.writes = true;
+	}
 	return NULL;
 }
 
@@ -130,15 +146,6 @@ may_fetch(struct gw_guesses *g)
 }
 
 /* ---- rows by key ---- */
-
-static struct str
-row_name(const struct gw_guesses *g, uint32_t table, struct str key)
-{
-	g->name->len = 0;
-	buf_be32(g->name, table);
-	buf_str(g->name, key);
-	return buf_view(g->name);
-}
 
 struct gw_guess_row *
 gw_guess_row(struct gw_guesses *g, const struct cl_table *t, struct str key)
@@ -271,6 +278,8 @@ answer(struct gw_source *src, struct arena *a, const struct sql_get_req *what,
 	r->use.read |= !parent;
 	r->use.newest |= needs_newest(g, src->stmt, &what->read);
 	r->use.guess |= !r->known && !is_assumed(g, what);
+	r->use.writes |= what->lock.strength >= SQL_ROW_NO_KEY_UPDATE &&
+			 !gw_table_only_locks(src->stmt, what);
 	g->state.doubtful |= r->use.guess;
 	if (present || what->lock.wait == SQL_ROW_WAIT)
 		record_lock(g, r, what->lock.strength);

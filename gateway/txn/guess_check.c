@@ -52,7 +52,9 @@ points_of(struct arena *a, struct gw_guess_row *const *rows, uint32_t n)
 
 	for (uint32_t i = 0; i < n; i++)
 		points[i] = (struct gw_point){rows[i]->table, rows[i]->key,
-		    rows[i]->use.lock, STR_NONE, 0, false};
+		    rows[i]->use.lock,
+		    .lock_only = rows[i]->use.lock >= SQL_ROW_NO_KEY_UPDATE &&
+				 !rows[i]->use.writes};
 	return points;
 }
 
@@ -435,8 +437,7 @@ gw_guesses_keep(struct gw_guesses *g)
 	for (uint32_t i = 0; i < g->n_locked; i++) {
 		const struct gw_point *p = &g->locked[i];
 
-		gw_rowlocks_imply(l, p->table->id,
-		    (enum cl_row_lock)(p->lock - SQL_ROW_KEY_SHARE));
+		gw_rowlocks_imply(l, p->table->id, gw_point_strength(p));
 		gw_rowlocks_have(
 		    l, p->table, p->key, p->lock, p->value, p->token);
 	}

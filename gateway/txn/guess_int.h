@@ -17,6 +17,7 @@ struct gw_row_use {
 	bool exact;  /* its version matters; otherwise only these columns: */
 	uint64_t columns; /* bits by id */
 	enum sql_row_lock lock;
+	bool writes; /* the lock is more than that of a locking clause */
 };
 
 struct gw_guess_row {

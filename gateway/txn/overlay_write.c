@@ -513,6 +513,17 @@ look_locked(struct writing *wr)
 	return e;
 }
 
+/* A speculative pass leaves all waits to the statements' ordinary run. */
+static struct err *
+begin_write(const struct writing *wr, const struct cl_table *t)
+{
+	struct gw_stmt *s = wr->os->src.stmt;
+
+	return s->ops->guesses && gw_table_write_may_wait(s, t)
+		   ? gw_guesses_reject(s->ops->guesses, wr->arena)
+		   : gw_table_begin_write(s, wr->arena, t);
+}
+
 /* All rows are looked at before the first one is kept. */
 static struct err *
 write_check(struct writing *wr)
@@ -531,6 +542,7 @@ write_check(struct writing *wr)
 			TRY(gw_nested_ddl_check_write(
 			    wr->os->src.stmt, wr->arena, w->table));
 			TRY(may_write(wr, w->table));
+			TRY(begin_write(wr, w->table));
 		}
 		TRY(gw_overlay_pinned(wr->os, wr->arena, w->table, &p));
 		if (p)

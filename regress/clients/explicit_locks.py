@@ -180,6 +180,79 @@ def a_table_lock_waits_for_writers_which_can_finish_their_work():
 
 
 @claim
+def a_write_of_a_locked_row_waits_for_a_share_lock():
+    table("xl_upgrade", 3)
+    a, b = session(), session()
+    for mode in "share", "share row exclusive":
+        for steps in ((a, "select from xl_upgrade where id = 1 for update"),
+                      (b, f"lock xl_upgrade in {mode} mode")), (
+                      (b, f"lock xl_upgrade in {mode} mode nowait"),
+                      (a, "declare c cursor for table xl_upgrade for no key update;"
+                          "fetch c")):
+            for end in "commit", "update xl_upgrade set n = n + 1 where id = 1":
+                for who, sql in steps:
+                    run(who, "begin", sql)
+                if end == "commit":
+                    run(a, end)
+                    run(b, end)
+                    continue
+                write = blocked(a, end, b)
+                run(b, "commit")
+                equal(write.end(), None)
+                run(a, "commit")
+    equal(one(a, "select sum(n) from xl_upgrade"), 4)
+
+
+@claim
+def a_share_lock_waits_for_the_write_of_a_locked_row_until_it_is_undone():
+    table("xl_upgrade", 3)
+    a, b = session(), session()
+    for end in "commit", "rollback to s":
+        run(a, "begin", "select from xl_upgrade where id = 1 for update", "savepoint s",
+            "update xl_upgrade set n = n + 1 where id = 1", "savepoint t",
+            "select from xl_upgrade where id = 2 for update", "rollback to t")
+        locker = blocked(run(b, "begin"), "lock xl_upgrade in share mode", a)
+        run(a, "update xl_upgrade set n = 0 where id = 3", end)
+        equal(locker.end(), None)
+        equal(one(b, "select sum(n) from xl_upgrade"), 1)
+        run(b, "commit")
+    run(a, "commit")
+
+
+@claim
+def a_routine_that_locks_rows_counts_as_a_writer_only_if_it_writes():
+    table("xl_upgrade", 3)
+    a, b = session(), session()
+    run(a, "create or replace function xl_take(writes bool) returns void "
+           "language plpgsql as 'begin "
+           "perform from xl_upgrade where id = 1 for update; "
+           "perform from xl_upgrade where id = 2 for update; "
+           "if writes then update xl_upgrade set n = 1 where id = 1; end if; end'")
+    for _ in range(3):
+        run(a, "begin", "select xl_take(false)")
+        run(b, "begin", "lock xl_upgrade in share mode nowait")
+        write = blocked(a, "select xl_take(true)", b)
+        run(b, "commit")
+        equal(write.end(), None)
+        run(a, "commit", "begin", "select xl_take(true)")
+        locker = blocked(run(b, "begin"), "lock xl_upgrade in share mode", a)
+        run(a, "commit")
+        equal(locker.end(), None)
+        run(b, "commit")
+
+
+@claim
+def a_unique_index_passes_rows_that_are_only_locked():
+    table("xl_build", 3)
+    a = run(session(), "begin", "select from xl_build for update")
+    b = run(session(), "create unique index on xl_build ((id + n))")
+    fails(b, "create unique index on xl_build (n)", errors.UniqueViolation)
+    run(a, "update xl_build set n = 10 where id = 1", "commit")
+    run(b, "insert into xl_build values (4, -3)")
+    fails(b, "insert into xl_build values (11, 0)", errors.UniqueViolation)
+
+
+@claim
 def a_table_lock_waits_for_inserts_into_a_table_without_a_key():
     a = run(session(), "drop table if exists xl_heap", "create table xl_heap (n int)",
             "begin", "insert into xl_heap values (1)")
@@ -371,6 +444,17 @@ def pg_locks_shows_holders_and_waiters():
              5, "pg_stat_activity shows the wait")
     run(a, "commit")
     equal(later.end(), None)
+
+
+@claim
+def pg_locks_tells_a_locking_clause_from_a_write():
+    table("xl_shown")
+    a = run(session(), "begin", "select from xl_shown where id = 1 for update")
+    modes = ("select mode from pg_locks where relation = 'xl_shown'::regclass "
+             "and pid = %d order by 1" % a.pid)
+    equal(rows(session(), modes), [("RowShareLock",)])
+    run(a, "update xl_shown set n = 1 where id = 1")
+    equal(rows(session(), modes), [("RowExclusiveLock",), ("RowShareLock",)])
 
 
 @claim

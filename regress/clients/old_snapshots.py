@@ -180,7 +180,7 @@ def an_old_snapshot_writes_during_the_backfill():
         old = user("begin isolation level " + level, *READS)
         gate = user("begin", "select from t where id = 1 for update")
         build = blocked(a, "create unique index u on t (n)", gate)
-        lock = blocked(old, "select from t where id >= 19999 for update", a)
+        lock = blocked(old, "update t set n = n where id >= 19999", a)
         run(gate, "rollback")
         equal(lock.end(), None)
         succeeds(old, (*WRITES, "update t set id = -id where id = 19999",

@@ -82,7 +82,7 @@ def stalled_build(a, ddl):
     run(a, "insert into t select g, g from generate_series(3, 20000) g")
     gate, holder = user("begin", "update t set n = n where id = 1"), user("begin")
     build = blocked(a, ddl, gate)
-    lock = blocked(holder, "select from t where id = 20000 for update", a)
+    lock = blocked(holder, "update t set n = n where id = 20000", a)
     run(gate, "commit")
     equal(lock.end(), None)
     return build, holder
@@ -244,7 +244,7 @@ def stalled_reindex(a):
     while True:
         reindex = Later(a, "reindex index concurrently u")
         wait_for(lambda: rows(holder, copy) or not reindex.thread.is_alive(), 30, copy)
-        run(holder, "begin", "select from t where id = 19000 for update")
+        run(holder, "begin", "update t set n = n where id = 19000")
         if rows(holder, copy):
             return reindex, holder
         run(holder, "rollback")

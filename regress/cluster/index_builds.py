@@ -28,7 +28,7 @@ def held_build(table, values="(1, 1), (2, 2)", ddl_wait="0"):
     cluster.query("create table %s (id int primary key, u int)" % table)
     cluster.query("insert into %s values %s" % (table, values))
     holder = cluster.connect()
-    holder.cursor().execute("begin; select * from %s for update" % table)
+    holder.cursor().execute("begin; update %s set u = u" % table)
     builder = cluster.connect(1)
     builder.cursor().execute("set skaidb.ddl_wait = " + ddl_wait)
     build = Later(builder, "create unique index %s_u on %s (u)" % (table, table))

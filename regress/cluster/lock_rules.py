@@ -61,7 +61,7 @@ ROW_LOCKERS = {
     "NO_KEY_UPDATE": ("update t set n = 2", "update t set id = id, code = code"),
     "UPDATE": ("delete from t", "update t set id = 2", "update t set code = 2"),
 }
-WORDS = {"WAIT": "waits", "PASS": "passes", "LESS": "passes *", "MORE": "waits *"}
+WORDS = {"WAIT": "waits", "PASS": "passes", "LESS": "passes *"}
 pool = concurrent.futures.ThreadPoolExecutor(2)
 
 
@@ -175,7 +175,7 @@ def run_row_cells(first, second):
 def skaidb_waits_as_the_rules_say():
     with Cluster(nodes=1, gateways=2) as cluster:
         run_examples(cluster.connect(0), cluster.connect(1))
-        run_cells(cluster.connect(0), cluster.connect(1), ("WAIT", "MORE"))
+        run_cells(cluster.connect(0), cluster.connect(1), ("WAIT",))
         run_row_cells(cluster.connect(0).cursor(), cluster.connect(1).cursor())
 
 

@@ -173,7 +173,7 @@ def an_update_leaves_its_entry_to_a_unique_backfill():
         insert into tag values (1, 1), (2, 1), (3, 3), (4, 4), (5, 5)""")
     holder, builder, c = (cluster.connect() for _ in range(3))
     cur = c.cursor()
-    holder.cursor().execute("begin; select from tag where id = 1 for update")
+    holder.cursor().execute("begin; update tag set n = n where id = 1")
     builder.cursor().execute("set skaidb.ddl_wait = 0")
     build = Later(builder, "create unique index tag_u on tag (u)")
     wait_for(lambda: any(r[0] == "tag_u" for r in cluster.query("show indexes")),

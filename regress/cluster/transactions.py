@@ -207,8 +207,8 @@ def duplicates_can_be_changed_while_a_unique_index_is_built():
     cluster.query("create table twins (id int primary key, u int, n int)")
     cluster.query("insert into twins values (0, 0, 0), (1, 5, 0), (2, 5, 0)")
     holder, c = cluster.connect(), cluster.connect()
-    # A lock on another row delays the build, but not the update.
-    holder.cursor().execute("begin; select * from twins where id = 0 for update")
+    # A write of another row delays the build, but not the update.
+    holder.cursor().execute("begin; update twins set n = n where id = 0")
     build = Later(cluster.connect(1, options="-c skaidb.ddl_wait=0"),
                   "create unique index twin on twins (u)")
     cur = c.cursor()

@@ -569,3 +569,115 @@ const struct scenario scenario_lock_needs = {
     .check = work_needs,
     .apart = true,
 };
+
+/* ---- SHARE beside a locking clause ---- */
+
+static void
+share_passes_locker(struct script *s)
+{
+	struct script_session *x = holder(s,
+				  "SELECT FROM three WHERE k = 1 FOR UPDATE"),
+			      *y = script_session(s);
+	bool early = pick(s, 2), writes = pick(s, 3);
+
+	if (early)
+		change_leader(s);
+	script_send(s, y, "BEGIN; LOCK three IN SHARE MODE");
+	client_sleep(s->client, 3 * SECOND);
+	require(s, !y->busy, "the table lock must pass the row lock");
+	if (!early)
+		change_leader(s);
+	script_send(s, x,
+	    writes ? "UPDATE three SET v = 1 WHERE k = 1"
+		   : "UPDATE one SET v = 1; COMMIT");
+	client_sleep(s->client, 3 * SECOND);
+	require(s, x->busy == writes, "only a write of the table must wait");
+	script_run(s, y, "COMMIT");
+	require(
+	    s, succeeds(s, x, 2) && commits(s, x), "the holder must commit");
+}
+
+static void
+share_awaits_writer(struct script *s)
+{
+	struct script_session *x = holder(s,
+				  "SELECT FROM three WHERE k = 1 FOR UPDATE"),
+			      *y = script_session(s);
+
+	script_run(s, x, "UPDATE three SET v = 1 WHERE k = 1");
+	script_send(
+	    s, y, "BEGIN; LOCK three IN SHARE MODE; SELECT v FROM three");
+	client_sleep(s->client, 100 * SCRIPT_MS);
+	change_leader(s);
+	require(s, y->busy, "the table lock must wait for the write");
+	script_run(s, x, "COMMIT");
+	script_expect(
+	    s, script_await(s, y), "1", "its holder must see the write");
+	script_run(s, y, "COMMIT");
+}
+
+static bool
+is_poll(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->second_gateway && f->kind == CL_MSG_RELAY_POLL;
+}
+
+static void
+share_awaits_silent_writer(struct script *s)
+{
+	struct script_session *x = script_session(s),
+			      *y = script_at_first_gateway(s);
+
+	script_run(s, x, "BEGIN; SELECT FROM three WHERE k = 1 FOR UPDATE");
+	script_run(s, x, "UPDATE three SET v = 1 WHERE k = 1");
+	s->held.when = is_poll;
+	script_send(
+	    s, y, "BEGIN; LOCK three IN SHARE MODE; SELECT v FROM three");
+	client_sleep(s->client, 12 * SECOND);
+	require(s, y->busy, "the table lock must wait for the write");
+	s->held.when = NULL;
+	script_run(s, x, "COMMIT");
+	script_expect(
+	    s, script_await(s, y), "1", "its holder must see the write");
+	script_run(s, y, "COMMIT");
+}
+
+static void
+index_passes_locker(struct script *s)
+{
+	struct script_session *x = holder(s, "SELECT FROM three FOR UPDATE"),
+			      *y = script_session(s);
+
+	script_send(s, y, "CREATE UNIQUE INDEX three_v ON three (v)");
+	client_sleep(s->client, 5 * SECOND);
+	require(s, !y->busy, "the backfill must pass the row lock");
+	require(s, commits(s, x), "the holder must commit");
+	script_run(s, y, "DROP INDEX three_v");
+}
+
+static void
+work_share(struct client *c)
+{
+	static const struct named_script all[] = {
+	    NAMED_SCRIPT(share_passes_locker),
+	    NAMED_SCRIPT(share_awaits_writer),
+	    NAMED_SCRIPT(share_awaits_silent_writer),
+	    NAMED_SCRIPT(index_passes_locker)};
+
+	play(c, &all[rng_below(&c->rng, COUNT(all))]);
+}
+
+const struct scenario scenario_lock_share = {
+    .name = "lock_share",
+    .claim = "SHARE and a unique index pass locked rows, and no write of those "
+	     "passes SHARE",
+    .clients = 1,
+    .faults_not = CHAOS_ALL,
+    .think_us = 1000,
+    .shape = shape,
+    .setup = setup,
+    .work = work_share,
+    .check = work_share,
+    .apart = true,
+};

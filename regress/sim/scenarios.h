@@ -17,6 +17,7 @@ extern const struct scenario scenario_lock_loss, scenario_lock_implied;
 extern const struct scenario scenario_lock_travel, scenario_lock_rivals;
 extern const struct scenario scenario_cycles, scenario_cycles_11;
 extern const struct scenario scenario_lock_sets, scenario_lock_turns;
+extern const struct scenario scenario_lock_share;
 extern const struct scenario scenario_lock_needs;
 extern const struct scenario scenario_calm, scenario_failover_wide;
 extern const struct scenario scenario_atomic;

@@ -9,6 +9,7 @@
 #include "storage/runtime/clock.h"
 #include "storage/txn/coordinate.h"
 #include "storage/txn/propose.h"
+#include "storage/txn/rowlocks.h"
 
 #define DEADLINE_MS 10000u
 
@@ -241,6 +242,15 @@ peek_first(struct st_claims *c)
 		(void)look(&x, &out, &obstacle);
 }
 
+/* Whether a duplicate is reported without a wait for the row's locks. */
+static bool
+passes_locks(const struct st_claims *c, const struct st_claim *k)
+{
+	return st_claims_pass_locks(c) ||
+	       (c->loads &&
+		   st_rowlocks_holders(c->node, k->key) == ST_ROW_LOCKERS);
+}
+
 enum st_claimed
 st_claim_all(struct st_claims *c)
 {
@@ -261,7 +271,7 @@ st_claim_all(struct st_claims *c)
 		take_left(&x, most);
 		if (!x.n)
 			return ST_CLAIMED;
-		if (x.of[0]->taken && st_claims_pass_locks(c))
+		if (x.of[0]->taken && passes_locks(c, x.of[0]))
 			return confirm(c, x.of[0]);
 		c->locked = true;
 		outcome = ask(&x, &out);

@@ -32,9 +32,9 @@ struct run {
 	uint32_t n;
 };
 
-/* A locked row is probably about to change, so it is left to a transaction that
- * waits for the lock. The writers of an entry table set no guards that a load
- * could break. */
+/* A row that a writer has locked is about to change, so it is left to a
+ * transaction that waits for the lock. The writers of an entry table set no
+ * guards that a load could break. */
 static struct run
 next_run(struct loading *l)
 {
@@ -44,8 +44,8 @@ next_run(struct loading *l)
 
 	for (; l->next < c->n && c->sorted[l->next]->slot == r.slot; l->next++)
 		if (!c->sorted[l->next]->done &&
-		    (all ||
-			!st_rowlocks_blocks(c->node, c->sorted[l->next]->key)))
+		    (all || st_rowlocks_holders(c->node,
+				c->sorted[l->next]->key) != ST_ROW_WRITER))
 			r.of[r.n++] = c->sorted[l->next];
 	return r;
 }

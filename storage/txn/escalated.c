@@ -243,8 +243,7 @@ static bool
 list_cover(struct st_copies *c, const struct st_held *x, const struct cover *of,
     const struct st_key_filter *f)
 {
-	struct cl_lock_copy y =
-	    st_copy_for(c, x->req.by, ST_COPY_COVER, x->req.set_lock);
+	struct cl_lock_copy y = st_copy_of_held(c, x, ST_COPY_COVER);
 	struct cl_key_range rest = of->keys, piece;
 	uint32_t before = c->n;
 
@@ -268,8 +267,7 @@ list_cover(struct st_copies *c, const struct st_held *x, const struct cover *of,
 static void
 list_hashes(struct st_copies *c, const struct st_held *x, uint64_t group)
 {
-	struct cl_lock_copy y =
-	    st_copy_for(c, x->req.by, ST_COPY_HASHES, x->req.set_lock);
+	struct cl_lock_copy y = st_copy_of_held(c, x, ST_COPY_HASHES);
 	uint32_t room = 0;
 	struct buf b;
 
@@ -298,8 +296,7 @@ void
 st_escalated_list(struct st_copies *c, const struct st_held *x,
     const struct st_tenure *t, const struct st_key_filter *f)
 {
-	struct cl_lock_copy y =
-	    st_copy_for(c, x->req.by, ST_COPY_BOUND, x->req.set_lock);
+	struct cl_lock_copy y = st_copy_of_held(c, x, ST_COPY_BOUND);
 	struct str bounds[2];
 	bool any = false;
 
@@ -364,8 +361,8 @@ void
 st_escalated_install(
     struct st_tenure *t, struct st_holder *h, const struct cl_lock_copy *y)
 {
-	struct st_held *x = st_holder_set(t->node, h, st_table_of_key(y->key),
-	    (enum cl_row_lock)y->lock, y->savepoint);
+	struct st_held *x = st_holder_set(
+	    t->node, h, st_table_of_key(y->key), y->lock, y->savepoint);
 	struct cl_key_range keys;
 
 	t->node->rowlocks->n_copies += !x->copied;

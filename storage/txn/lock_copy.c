@@ -59,6 +59,29 @@ st_copy_for(struct st_copies *c, const struct st_lock_owner *by,
 	    .lock = (uint8_t)lock};
 }
 
+static const struct st_holder *
+holder_of(const struct st_held *x)
+{
+	return (const void *)((const char *)x->req.by -
+			      offsetof(struct st_holder, by));
+}
+
+/* Notes of writes are not copied, so the locks of a writer stand for them. */
+struct cl_lock_copy
+st_copy_of_held(
+    struct st_copies *c, const struct st_held *x, enum st_copy_kind kind)
+{
+	const struct st_holder *h = holder_of(x);
+	unsigned strength = st_held_strength(x);
+	struct cl_lock_copy y =
+	    st_copy_for(c, x->req.by, kind, cl_row_lock_of(strength));
+
+	if (!st_holder_implies(h, x->use->table, CL_ROW_EXCLUSIVE) &&
+	    !mutate("copied_lock_writes"))
+		y.lock = (uint8_t)strength;
+	return y;
+}
+
 static bool
 is_selected(const struct st_held *x, uint32_t i, const struct st_tenure *t,
     const struct st_key_filter *f)
@@ -82,8 +105,7 @@ st_copies_of_rows(struct st_copies *c, const struct st_tenure *t,
 
 			if (!is_selected(x, i, t, f))
 				continue;
-			y = st_copy_for(
-			    c, x->req.by, ST_COPY_ROW, x->req.wants[i].lock);
+			y = st_copy_of_held(c, x, ST_COPY_ROW);
 			y.savepoint = x->savepoint;
 			y.token = x->grants[i].token;
 			y.key = arena_str(c->arena, x->req.wants[i].key);
@@ -220,7 +242,7 @@ st_copies_of_waiters(struct st_copies *c, struct st_node *n, bool leave)
 
 		if (r->n > 1 || map_get(staying, r->wants->key))
 			continue;
-		y = st_copy_for(c, r->by, ST_COPY_WAITER, r->wants->lock);
+		y = st_copy_of_held(c, all[i], ST_COPY_WAITER);
 		y.savepoint = all[i]->savepoint;
 		y.token = world_mono_us(n->world) - r->since_us;
 		y.key = arena_str(c->arena, r->wants->key);
@@ -250,7 +272,7 @@ st_copy_is_sound(const struct cl_lock_copy *x)
 {
 	struct cl_key_range keys;
 
-	if (x->session.len != 16 || x->lock > CL_ROW_UPDATE)
+	if (x->session.len != 16 || cl_row_lock_of(x->lock) > CL_ROW_UPDATE)
 		return false;
 	switch (x->kind) {
 	case ST_COPY_ROW:
@@ -264,7 +286,7 @@ st_copy_is_sound(const struct cl_lock_copy *x)
 	case ST_COPY_COVER:
 		return x->age && st_cover_parse(x->key, &keys);
 	default:
-		return x->kind <= ST_COPY_SILENCE;
+		return x->kind <= ST_COPY_SILENCE && x->lock <= CL_ROW_UPDATE;
 	}
 }
 
@@ -279,7 +301,9 @@ place_for(struct st_tenure *t, const struct st_holder *h,
 		    &t->node->rowlocks->locks, &h->by, y->key, w))) {
 		struct st_row_grant *x = st_grant_of(w);
 
-		if (x && (!x->tenure || x->tenure == t) && w->lock == y->lock &&
+		if (x && (!x->tenure || x->tenure == t) &&
+		    st_held_strength(CONTAINER(w->req, struct st_held, req)) ==
+			y->lock &&
 		    CONTAINER(w->req, struct st_held, req)->copied &&
 		    CONTAINER(w->req, struct st_held, req)->savepoint ==
 			y->savepoint)
@@ -300,11 +324,11 @@ install_rows(struct st_tenure *t, struct st_holder *h,
 			continue;
 		if (!wants)
 			wants = NEW_N(h->arena, struct st_lock_want, n - i);
-		wants[missing].lock = (enum cl_row_lock)list->lock;
+		wants[missing].lock = cl_row_lock_of(list->lock);
 		wants[missing++].key = arena_str(h->arena, list[i].key);
 	}
 	if (missing)
-		st_holder_impose(t->node, h, wants, missing, list->savepoint);
+		st_holder_impose(t->node, h, wants, missing, list);
 	for (uint32_t i = 0; i < n; i++) {
 		struct st_row_grant *x = place_for(t, h, &list[i]);
 

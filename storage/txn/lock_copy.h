@@ -5,6 +5,8 @@
 
 #include "storage/txn/tenure.h"
 
+struct st_held;
+
 /* These values are sent in cl_lock_copy.kind. */
 enum st_copy_kind {
 	ST_COPY_ROW = 0,
@@ -38,6 +40,9 @@ struct st_key_filter {
 struct cl_lock_copy st_copy_for(struct st_copies *c,
     const struct st_lock_owner *by, enum st_copy_kind kind,
     enum cl_row_lock lock);
+/* The same for a session's request, which has keys or a key set. */
+struct cl_lock_copy st_copy_of_held(
+    struct st_copies *c, const struct st_held *x, enum st_copy_kind kind);
 void st_copies_add(struct st_copies *c, struct cl_lock_copy x);
 /* Lists the valid locks on the selected keys, which also stay on this node. */
 void st_copies_of_rows(struct st_copies *c, const struct st_tenure *t,

@@ -1,5 +1,6 @@
 /* How a write passes the row locks of sessions (rowlocks.h). */
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "storage/txn/rowlocks_int.h"
 #include "storage/txn/settle.h"
@@ -141,11 +142,28 @@ st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
 	return true;
 }
 
-bool
-st_rowlocks_blocks(struct st_node *n, struct str key)
+enum st_row_holders
+st_rowlocks_holders(struct st_node *n, struct str key)
 {
-	return st_rowlocks_count(n) && !st_locks_free(&n->rowlocks->locks, NULL,
-					   key, CL_ROW_NO_KEY_UPDATE);
+	struct st_locks *locks = &n->rowlocks->locks;
+
+	if (!st_rowlocks_count(n) ||
+	    st_locks_free(locks, NULL, key, CL_ROW_NO_KEY_UPDATE))
+		return ST_ROW_FREE;
+	for (size_t i = 0; i < ST_HOLDER_LISTS; i++)
+		LIST_FOREACH(at, &n->rowlocks->holders[i])
+		{
+			const struct st_holder *h =
+			    LIST_ENTRY(at, struct st_holder, link);
+
+			if (st_holder_implies(
+				h, st_table_of_key(key), CL_ROW_EXCLUSIVE) &&
+			    st_locks_has(
+				locks, &h->by, key, CL_ROW_NO_KEY_UPDATE))
+				return ST_ROW_WRITER;
+		}
+	return mutate("backfill_awaits_lockers") ? ST_ROW_WRITER
+						 : ST_ROW_LOCKERS;
 }
 
 bool

@@ -300,7 +300,7 @@ check_room(struct st_node *n, struct arena *a, const struct st_holder *h,
 		return NULL;
 	for (uint32_t i = 0; i < m->n_points; i++)
 		total += !st_locks_has(&n->rowlocks->locks, &h->by,
-		    m->points[i].key, (enum cl_row_lock)m->strength);
+		    m->points[i].key, cl_row_lock_of(m->strength));
 	if (total == h->n || total <= most)
 		return NULL;
 	return err_hint(ERR(a, ERRCODE_OUT_OF_MEMORY,
@@ -312,7 +312,7 @@ check_room(struct st_node *n, struct arena *a, const struct st_holder *h,
 
 static struct st_held *
 held_of(struct arena *a, struct st_holder *h, struct st_lock_want *wants,
-    uint32_t count, uint32_t savepoint)
+    uint32_t count, unsigned strength, uint32_t savepoint)
 {
 	struct st_held *x = NEW(a, struct st_held);
 
@@ -325,7 +325,7 @@ held_of(struct arena *a, struct st_holder *h, struct st_lock_want *wants,
 	if (count) {
 		x->grants = NEW_N(a, struct st_row_grant, x->req.n);
 		x->use = st_table_use(h, st_table_of_key(wants->key),
-		    cl_mode_of_row_lock(wants->lock));
+		    cl_mode_of_row_lock(strength));
 		x->use->requests++;
 	}
 	list_push(&h->held, &x->link);
@@ -340,7 +340,7 @@ held_new(struct st_node *n, struct arena *a, struct st_holder *h,
 {
 	struct st_locks *locks = &n->rowlocks->locks;
 	struct st_lock_want *wants = NULL;
-	enum cl_row_lock lock = (enum cl_row_lock)m->strength;
+	enum cl_row_lock lock = cl_row_lock_of(m->strength);
 	uint32_t k = 0;
 
 	for (uint32_t i = 0; i < m->n_points; i++) {
@@ -357,15 +357,16 @@ held_new(struct st_node *n, struct arena *a, struct st_holder *h,
 		wants[k].lock = lock;
 		wants[k++].key = arena_str(a, key);
 	}
-	return held_of(a, h, wants, k, m->savepoint);
+	return held_of(a, h, wants, k, m->strength, m->savepoint);
 }
 
 /* Copies count as one row, since the node may have several of each lock. */
 void
 st_holder_impose(struct st_node *n, struct st_holder *h,
-    struct st_lock_want *wants, uint32_t count, uint32_t savepoint)
+    struct st_lock_want *wants, uint32_t count, const struct cl_lock_copy *like)
 {
-	struct st_held *x = held_of(h->arena, h, wants, count, savepoint);
+	struct st_held *x =
+	    held_of(h->arena, h, wants, count, like->lock, like->savepoint);
 
 	h->n -= x->rows - 1;
 	x->rows = 1;
@@ -389,8 +390,9 @@ st_holder_reserve(
 
 	end_reservation(n, h);
 	want->key = arena_str(h->arena, waiter->key);
-	want->lock = (enum cl_row_lock)waiter->lock;
-	h->reserved = held_of(h->arena, h, want, 1, waiter->savepoint);
+	want->lock = cl_row_lock_of(waiter->lock);
+	h->reserved =
+	    held_of(h->arena, h, want, 1, waiter->lock, waiter->savepoint);
 	h->reserved->req.granted = reservation_granted_ev;
 	h->reserved->req.since_us = h->waits_since_us = now - waiter->token;
 	h->reserved_until_us = now + RESERVED_US;
@@ -438,6 +440,22 @@ st_holder_writes(struct st_holder *h, uint32_t table, uint32_t savepoint)
 	    h, st_table_use(h, table, CL_ROW_EXCLUSIVE), savepoint);
 }
 
+/* As held_new, for a request that has passed the barriers. A write of rows that
+ * were only locked needs no further lock, but must count from now on. */
+static struct st_held *
+held_past_barriers(struct st_node *n, struct arena *a, struct st_holder *h,
+    const struct cl_lock *m)
+{
+	struct st_held *x = held_new(n, a, h, m);
+	uint32_t table = m->n_points ? st_table_of_key(m->points->key) : 0;
+
+	if (!x->use && cl_mode_of_row_lock(m->strength) == CL_ROW_EXCLUSIVE &&
+	    st_holder_implies(h, table, CL_ROW_SHARE_MODE) &&
+	    !st_holder_implies(h, table, CL_ROW_EXCLUSIVE))
+		st_holder_writes(h, table, m->savepoint);
+	return x;
+}
+
 static bool
 must_escalate(
     const struct st_node *n, const struct st_holder *h, const struct cl_lock *m)
@@ -449,10 +467,11 @@ must_escalate(
 
 struct st_held *
 st_holder_set(struct st_node *n, struct st_holder *h, uint32_t table,
-    enum cl_row_lock lock, uint32_t savepoint)
+    unsigned strength, uint32_t savepoint)
 {
+	enum cl_row_lock lock = cl_row_lock_of(strength);
 	struct st_table_use *use =
-	    st_table_use(h, table, cl_mode_of_row_lock(lock));
+	    st_table_use(h, table, cl_mode_of_row_lock(strength));
 	struct st_held *x = use->escalated[lock];
 
 	if (x && savepoint < x->savepoint)
@@ -476,6 +495,16 @@ st_has_hash_room(const struct st_node *n, size_t more)
 	       hashes < UINT32_MAX;
 }
 
+unsigned
+st_held_strength(const struct st_held *x)
+{
+	enum cl_row_lock lock =
+	    x->req.set ? x->req.set_lock : x->req.wants->lock;
+
+	return lock |
+	       (x->use->mode < cl_mode_of_row_lock(lock) ? CL_LOCK_ONLY : 0);
+}
+
 /* Moves the granted locks of x into a key set. Absent rows do not widen a
  * range: loads with interleaved keys would wait for each other. */
 static void
@@ -484,7 +513,7 @@ escalate(struct st_node *n, struct st_holder *h, struct st_held *x,
 {
 	struct cl_key_set *set = x->req.n
 				     ? st_holder_set(n, h, x->use->table,
-					   x->req.wants->lock, x->savepoint)
+					   st_held_strength(x), x->savepoint)
 					   ->req.set
 				     : NULL;
 
@@ -623,7 +652,7 @@ granting_of(struct st_node *n, struct arena *a, const struct st_holder *h,
     const struct cl_lock *m)
 {
 	return (struct st_granting){n, &h->by, m->points, m->n_points,
-	    (enum cl_row_lock)m->strength,
+	    cl_row_lock_of(m->strength),
 	    .grants = NEW_N(a, struct cl_lock_grant, m->n_points + 1)};
 }
 
@@ -667,7 +696,7 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 	struct err *e = NULL;
 
 	TRY(check_room(n, a, h, m));
-	x = held_new(n, escalates ? a : h->arena, h, m);
+	x = held_past_barriers(n, escalates ? a : h->arena, h, m);
 	x->req.exact = m->mode & CL_LOCK_EVERY_ROW;
 	x->wanted_until = m->snapshot                   ? m->snapshot
 			  : mode_of(m) == CL_LOCK_THERE ? UINT64_MAX
@@ -703,10 +732,11 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 
 static bool
 is_free(struct st_node *n, const struct st_holder *h, struct str key,
-    enum cl_row_lock lock)
+    unsigned strength)
 {
-	return st_locks_free(&n->rowlocks->locks, &h->by, key, lock) &&
-	       !st_barriers_block(n, &h->by, key, lock);
+	return st_locks_free(&n->rowlocks->locks, &h->by, key,
+		   cl_row_lock_of(strength)) &&
+	       !st_barriers_block(n, &h->by, key, strength);
 }
 
 /* Which of the rows are there. Those that did not fit may be. */
@@ -775,8 +805,7 @@ pass_barriers(struct st_node *n, struct st_holder *h, const struct cl_lock *m,
     uint64_t deadline_us)
 {
 	struct st_table_wait what = {
-	    .mode = cl_mode_of_row_lock((enum cl_row_lock)m->strength),
-	    .passes = m->mode};
+	    .mode = cl_mode_of_row_lock(m->strength), .passes = m->mode};
 
 	if (!m->n_points)
 		return CL_REFUSE_NONE;
@@ -793,10 +822,9 @@ serve(struct st_node *n, struct arena *a, struct st_holder *h,
 	bool *wanted = NEW_N(a, bool, m->n_points + 1);
 	struct st_lock_owner by = {.age = m->age};
 	/* One read does for a row that needs no wait. */
-	bool at_once =
-	    mode_of(m) == CL_LOCK_WAIT ||
-	    (mode_of(m) == CL_LOCK_THERE && m->n_points == 1 &&
-		is_free(n, h, m->points[0].key, (enum cl_row_lock)m->strength));
+	bool at_once = mode_of(m) == CL_LOCK_WAIT ||
+		       (mode_of(m) == CL_LOCK_THERE && m->n_points == 1 &&
+			   is_free(n, h, m->points[0].key, m->strength));
 
 	for (uint32_t i = 0; h && m->if_alone && i < m->n_points; i++)
 		if (!is_free(n, h, m->points[i].key, CL_ROW_UPDATE)) {
@@ -826,7 +854,7 @@ serve(struct st_node *n, struct arena *a, struct st_holder *h,
 	for (uint32_t i = 0; mode_of(m) != CL_LOCK_THERE && i < m->n_points;
 	     i++)
 		wanted[i] = st_locks_free(&n->rowlocks->locks, &by,
-		    m->points[i].key, (enum cl_row_lock)m->strength);
+		    m->points[i].key, cl_row_lock_of(m->strength));
 	return some_rows(n, a, h, m, catalog, deadline_us, wanted, out);
 }
 
@@ -913,7 +941,7 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	memset(out, 0, sizeof *out);
 	if (m->session.len != 16 || !m->age || mode_of(m) > CL_LOCK_AWAIT ||
 	    (mode_of(m) == CL_LOCK_AWAIT && m->n_points != 1) ||
-	    m->strength > CL_ROW_UPDATE)
+	    cl_row_lock_of(m->strength) > CL_ROW_UPDATE)
 		return malformed(a);
 	if (mode_of(m) == CL_LOCK_PEEK) {
 		TRY(check_leading(n, a, m, catalog, deadline_us, out));
@@ -952,11 +980,10 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 
 /* ---- LOCK_ALL ---- */
 
-static enum cl_row_lock
+static unsigned
 strength_at(const struct cl_lock_all *m, uint32_t i)
 {
-	return (enum cl_row_lock)(
-	    (uint8_t)m->strengths.p[i] & ~CL_LOCK_IF_ABSENT);
+	return (uint8_t)m->strengths.p[i] & ~CL_LOCK_IF_ABSENT;
 }
 
 /* Turns the reply into a refusal if it has a row that must be absent. */
@@ -1000,7 +1027,7 @@ take_alike(struct st_node *n, struct arena *a, struct st_holder *h,
 			 st_table_of_key(m->points[*next].key) == table;
 	     ++*next)
 		some.n_points++;
-	x = held_new(n, a, h, &some);
+	x = held_past_barriers(n, a, h, &some);
 	granted = st_locks_acquire(&n->rowlocks->locks, &x->req);
 	ASSERT(granted);
 	return x;
@@ -1018,22 +1045,22 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 	struct st_granting granting;
 	char *strengths = NEW_N(a, char, m->n_points + 1);
 	uint32_t n_held = 0;
-	bool escalates;
+	bool escalates, any_absent = false;
 
 	memset(out, 0, sizeof *out);
 	if (m->session.len != 16 || !m->age || m->strengths.len != m->n_points)
 		return malformed(a);
 	for (uint32_t i = 0; i < m->n_points; i++) {
-		if (strength_at(m, i) > CL_ROW_UPDATE)
+		if (cl_row_lock_of(strength_at(m, i)) > CL_ROW_UPDATE)
 			return malformed(a);
-		strengths[i] = (char)strength_at(m, i);
+		strengths[i] = (char)cl_row_lock_of(strength_at(m, i));
+		any_absent |= (uint8_t)m->strengths.p[i] & CL_LOCK_IF_ABSENT;
 	}
 	h = st_holder_enter(n, (const uint8_t *)m->session.p, m->age);
 	e = check_leading(n, a, &all, catalog, deadline_us, out);
 	/* SKIP LOCKED would notice even a brief lock on another session's row.
 	 */
-	if (!e && !out->reason &&
-	    !str_eq(m->strengths, str_of(strengths, m->n_points))) {
+	if (!e && !out->reason && any_absent) {
 		e = only_read(n, a, &all, catalog, deadline_us, out);
 		if (!e)
 			refuse_present(m, out);

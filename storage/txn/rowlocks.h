@@ -57,8 +57,10 @@ bool st_rowlocks_leave(struct st_node *n, struct st_row_pass *p, bool ended);
 /* Counts a lock wait or retry on a key that a foreign key references. */
 void st_count_lock_wait(const struct st_node *n, const struct st_lock_req *req);
 
-/* Whether a change of the row would have to wait for a row lock. */
-bool st_rowlocks_blocks(struct st_node *n, struct str key);
+/* Returns the sessions that a change of the row would have to wait for. A
+ * writer is one that the node knows to write the row's table. */
+enum st_row_holders { ST_ROW_FREE, ST_ROW_LOCKERS, ST_ROW_WRITER };
+enum st_row_holders st_rowlocks_holders(struct st_node *n, struct str key);
 
 /* Whether the node has taken locks away from a transaction since its start. */
 bool st_rowlocks_ever_revoked(const struct st_node *n);

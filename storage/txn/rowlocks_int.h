@@ -146,13 +146,16 @@ void st_held_granted_ev(struct st_lock_req *req);
 void st_held_dismiss(struct st_node *n, struct st_held *x);
 /* Adds copied locks of one table and strength. `wants` is in h->arena. */
 void st_holder_impose(struct st_node *n, struct st_holder *h,
-    struct st_lock_want *wants, uint32_t count, uint32_t savepoint);
+    struct st_lock_want *wants, uint32_t count,
+    const struct cl_lock_copy *like);
 /* Sets h->reserved, for a request that has waited for `token` microseconds. */
 void st_holder_reserve(
     struct st_node *n, struct st_holder *h, const struct cl_lock_copy *waiter);
 /* Returns the session's key set for locks from that savepoint on. */
 struct st_held *st_holder_set(struct st_node *n, struct st_holder *h,
-    uint32_t table, enum cl_row_lock lock, uint32_t savepoint);
+    uint32_t table, unsigned strength, uint32_t savepoint);
+/* Returns the strength of its keys or key set, which it must have. */
+unsigned st_held_strength(const struct st_held *x);
 bool st_has_hash_room(const struct st_node *n, size_t more);
 
 #endif

@@ -116,17 +116,23 @@ st_table_use(struct st_holder *h, uint32_t table, enum cl_table_mode mode)
 	return u;
 }
 
+bool
+st_holder_implies(
+    const struct st_holder *h, uint32_t table, enum cl_table_mode mode)
+{
+	const struct st_table_use *u = find_use(h, table, mode);
+
+	return u && u->requests;
+}
+
 static bool
 uses_against(const struct st_holder *h, uint32_t table, enum cl_table_mode mode)
 {
 	for (enum cl_table_mode m = CL_ROW_SHARE_MODE; m <= CL_ROW_EXCLUSIVE;
-	     m++) {
-		const struct st_table_use *u = find_use(h, table, m);
-
-		if (u && u->requests &&
-		    (cl_mode_conflicts(mode) & CL_MODE_BIT(m)))
+	     m++)
+		if (cl_mode_conflicts(mode) & CL_MODE_BIT(m) &&
+		    st_holder_implies(h, table, m))
 			return true;
-	}
 	return false;
 }
 
@@ -237,10 +243,10 @@ find_barriers(struct st_node *n, const struct st_lock_owner *by,
 
 bool
 st_barriers_block(struct st_node *n, const struct st_lock_owner *by,
-    struct str key, enum cl_row_lock lock)
+    struct str key, unsigned strength)
 {
-	struct st_table_wait what = {
-	    .table = st_table_of_key(key), .mode = cl_mode_of_row_lock(lock)};
+	struct st_table_wait what = {.table = st_table_of_key(key),
+	    .mode = cl_mode_of_row_lock(strength)};
 
 	return find_barriers(n, by, &what, NULL);
 }
@@ -585,12 +591,17 @@ await_read(
 	return why ? CL_LOCKS_WAITING : CL_LOCKS_OK;
 }
 
+/* A note that has an intent and does not wait is of an earlier write. Its
+ * savepoint may be older than a ROLLBACK TO, and than the session's other
+ * writes at this node. */
 static enum cl_lock_state
-note_insert(
+note_write(
     struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
 {
-	struct st_table_wait what = {
-	    .table = m->table, .mode = CL_ROW_EXCLUSIVE};
+	struct st_table_wait what = {.table = m->table,
+	    .mode = CL_ROW_EXCLUSIVE,
+	    .passes = cl_intent_unpack(m->intent).passes};
+	bool late = m->intent && !m->wait_us;
 	enum cl_refusal why = m->wait_us
 				  ? st_barriers_await(n, h, &what,
 					world_mono_us(n->world) + m->wait_us)
@@ -599,9 +610,9 @@ note_insert(
 	if (why == CL_REFUSE_DEADLOCK)
 		return CL_LOCKS_DEADLOCK;
 	if (why || find_barriers(n, &h->by, &what, NULL) ||
-	    (m->savepoint && m->savepoint <= h->back))
+	    (!late && m->savepoint && m->savepoint <= h->back))
 		return CL_LOCKS_WAITING;
-	if (!st_table_use(h, m->table, CL_ROW_EXCLUSIVE)->requests)
+	if (late || !st_holder_implies(h, m->table, CL_ROW_EXCLUSIVE))
 		st_holder_writes(h, m->table, m->savepoint);
 	return CL_LOCKS_OK;
 }
@@ -614,7 +625,7 @@ run_step(struct st_node *n, struct st_holder *h, const struct cl_table_lock *m)
 	if (m->step == CL_AWAIT_READ)
 		return await_read(n, h, m);
 	if (m->step == CL_NOTE_INSERT)
-		return note_insert(n, h, m);
+		return note_write(n, h, m);
 	b = barrier_set(n, h, m);
 	if (!b)
 		return CL_LOCKS_LOST;

@@ -22,13 +22,16 @@ uint32_t st_table_of_key(struct str key);
 /* Returns the counter of the session's row lock requests with that mode. */
 struct st_table_use *st_table_use(
     struct st_holder *h, uint32_t table, enum cl_table_mode mode);
+/* Returns whether the session's row locks or notes imply exactly that mode. */
+bool st_holder_implies(
+    const struct st_holder *h, uint32_t table, enum cl_table_mode mode);
 /* Waits until no barrier blocks `what`.  Returns CL_REFUSE_NONE,
  * CL_REFUSE_LOCKED at until_us, or CL_REFUSE_DEADLOCK. */
 enum cl_refusal st_barriers_await(struct st_node *n, struct st_holder *h,
     const struct st_table_wait *what, uint64_t until_us);
 /* Returns whether a barrier blocks a proposal's access to the row. */
 bool st_barriers_block(struct st_node *n, const struct st_lock_owner *by,
-    struct str key, enum cl_row_lock lock);
+    struct str key, unsigned strength);
 /* Sets the barrier of a table lock that was granted before this node started.
  */
 void st_barrier_restore(struct st_node *n, struct st_holder *h, uint32_t table,

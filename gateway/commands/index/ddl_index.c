@@ -380,9 +380,10 @@ wait_news(struct gw_stmt *s, uint64_t version)
 		gw_stmt_progress(s);
 }
 
-/* The backfill of entry rows waits for row locks, at the nodes and without a
- * session. So the statement waits for the table's writers meanwhile, long
- * enough for deadlock detection. Under a lockable hold it passes the locks. */
+/* The backfill of entry rows waits for the writers' row locks, at the nodes and
+ * without a session. So the statement waits for the table's writers meanwhile,
+ * long enough for deadlock detection. Under a lockable hold it passes the
+ * locks. */
 static struct err *
 show_wait(struct gw_stmt *s, struct arena *a, uint32_t index)
 {
@@ -398,7 +399,8 @@ show_wait(struct gw_stmt *s, struct arena *a, uint32_t index)
 	    !(x->deferrable && x->copy_of))
 		return NULL;
 	own.lock_timeout_us = 0;
-	return gw_table_await_writers(
+	return (x->deferrable && x->copy_of ? gw_table_await_writers
+					    : gw_table_await_changers)(
 	    &own, a, x->table, CL_LOCK_RENEW_US + CL_LOCK_RENEW_US / 10);
 }
 

@@ -55,7 +55,7 @@ translate(const struct cl_catalog *c, struct cl_lock_info *l)
 
 /* Drops the entries that are not shown. Those from `first_use` on are from the
  * workers, which cannot tell a lock of rows from a write, nor that a statement
- * waits at a node. So what a node says of the session and table goes first. */
+ * waits at a node. So what a node says of the same lock goes first. */
 static void
 select_shown(
     struct gw_lock_list *all, const struct cl_catalog *c, uint32_t first_use)
@@ -66,7 +66,7 @@ select_shown(
 	for (uint32_t i = 0; i < all->n; i++) {
 		struct cl_lock_info l = all->items[i];
 		bool shown = translate(c, &l);
-		const uint64_t key[] = {l.pid, l.id, l.mode == CL_ACCESS_SHARE};
+		const uint64_t key[] = {l.pid, l.id, l.mode};
 
 		if (i < first_use && l.kind == CL_LOCK_ON_TABLE &&
 		    l.mode <= CL_ROW_EXCLUSIVE)

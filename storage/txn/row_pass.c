@@ -162,8 +162,7 @@ st_rowlocks_holders(struct st_node *n, struct str key)
 				locks, &h->by, key, CL_ROW_NO_KEY_UPDATE))
 				return ST_ROW_WRITER;
 		}
-	return mutate("backfill_awaits_lockers") ? ST_ROW_WRITER
-						 : ST_ROW_LOCKERS;
+	return mutate("locked_rows_unloaded") ? ST_ROW_WRITER : ST_ROW_LOCKERS;
 }
 
 bool

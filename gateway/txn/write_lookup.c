@@ -214,6 +214,23 @@ get_keys(struct lookup *l, const struct sql_get_req *what, size_t n,
 			      n, rows, found);
 }
 
+/* A duplicate key contradicts no query if the snapshot has that key too. */
+static struct err *
+check_seen(const struct writing *wr, const struct sql_write *w, cl_stamp stamp)
+{
+	const struct sql_get_req then = {
+	    .table = w->table, .in_snapshot = true};
+	struct sql_source *cluster = wr->os->cluster;
+	struct err *e = gw_conflict_unseen(wr->os, wr->arena, w->table, stamp);
+	struct sql_row row = {0};
+	bool found = false;
+
+	if (e && fails_if_taken(wr, w))
+		TRY(cluster->ops->get(
+		    cluster, wr->arena, &then, &w->key, 1, &row, &found));
+	return found ? NULL : e;
+}
+
 /* The writes of one kind, as the cluster has them, locked in a block. What is
  * written is not remembered as read: it has conditions of its own. A key that
  * is taken stays as it is, so that this has to. */
@@ -276,8 +293,7 @@ look_below(struct lookup *l, struct kind kind)
 		l->fails |= wr->taken[at[i]] && fails_if_taken(wr, w) &&
 			    wr->os->src.stmt->locks;
 		if (wr->taken[at[i]])
-			TRY(gw_conflict_unseen(
-			    wr->os, wr->arena, w->table, rows[i].stamp));
+			TRY(check_seen(wr, w, rows[i].stamp));
 		if (wr->taken[at[i]] && reads)
 			TRY(gw_reads_row(
 			    reads, wr->arena, w->table, w->key, rows[i].stamp));

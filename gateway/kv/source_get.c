@@ -70,6 +70,9 @@ struct get {
 	bool *busy;                /* as in sql_lock_req */
 	uint64_t lock_until_us;    /* by lock_timeout */
 	uint64_t blocked_us; /* when its wait for locked rows began, or 0 */
+	/* NOWAIT concerns only rows. After a table lock has refused it, the
+	 * request waits for that as SKIP LOCKED does, and is then repeated. */
+	bool awaits_table;
 	struct gw_as_of as_of;
 	struct want *wants;
 	size_t left;
@@ -369,6 +372,27 @@ batch_deadline(const struct get *g, const struct batch *b)
 		   : deadline;
 }
 
+static bool
+refuses_waits(const struct get *g)
+{
+	return g->what->lock.wait == SQL_ROW_NOWAIT && !g->awaits_table;
+}
+
+/* Returns whether the reply only ends a wait for a table lock. */
+static bool
+passes_table_lock(
+    struct get *g, const struct batch *b, const struct cl_rows *in)
+{
+	bool waited = (b->lock.mode & CL_LOCK_MODE_MASK) == CL_LOCK_SKIP;
+
+	if (!g->locks || g->what->lock.wait != SQL_ROW_NOWAIT ||
+	    !g->what->lock.relies)
+		return false;
+	g->awaits_table = in->reason == CL_REFUSE_LOCKED &&
+			  (waited || in->unsettled == CL_ROWS_AFTER_BARRIER);
+	return waited && !in->reason;
+}
+
 /* Others have locked one of the rows, until the wait was over: NULL when it may
  * go on. The holder is alive, be it idle: waiting for it is progress. */
 static struct err *
@@ -384,7 +408,7 @@ get_locked(struct get *g, enum cl_refusal why)
 		    "proceed. Retry the transaction.");
 	if (g->busy)
 		*g->busy = true;
-	if (g->what->lock.wait == SQL_ROW_NOWAIT || g->busy)
+	if (refuses_waits(g) || g->busy)
 		return ERR(g->arena, ERRCODE_LOCK_NOT_AVAILABLE,
 		    "could not obtain lock on row in relation \"%.*s\"",
 		    STR_FMT(table));
@@ -431,6 +455,8 @@ get_answer(struct get *g, struct batch *b)
 			g->src->stmt->ops->contended =
 			    (struct gw_contended){b->lock.age,
 				b->msg.points->placement, b->msg.points->slot};
+		if (passes_table_lock(g, b, in))
+			return NULL;
 	}
 	if (r == GW_FAILED)
 		return gw_source_failure(g->arena, b->call.failure);
@@ -498,7 +524,7 @@ lock_wait_us(const struct get *g, uint64_t now)
 	const struct gw_stmt *s = g->src->stmt;
 	uint64_t until = g->lock_until_us;
 
-	if (g->what->lock.wait == SQL_ROW_NOWAIT)
+	if (refuses_waits(g))
 		return 0;
 	/* Such a caller has yet to see whether it needs the rows at all. */
 	if (g->what->lock.busy && g->what->lock.wait == SQL_ROW_THERE)
@@ -534,7 +560,7 @@ lock_mode(const struct get *g, const struct batch *b)
 	    (b->msg.n_points == 1 ||
 		g->src->stmt->ops->contended.age == gw_rowlocks_age(g->locks)))
 		return CL_LOCK_THERE;
-	return lock_modes[g->what->lock.wait];
+	return g->awaits_table ? CL_LOCK_SKIP : lock_modes[g->what->lock.wait];
 }
 
 static uint8_t

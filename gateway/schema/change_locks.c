@@ -389,6 +389,21 @@ may_spare_partners(const struct gw_change *ch)
 	       !ch->stmt->pending->begins_load;
 }
 
+/* A dump could no longer read such a table, so the change waits for its lock.
+ */
+static bool
+drops_stored_field(const struct cl_table *was, const struct cl_object *after)
+{
+	for (uint32_t i = 0; i < was->n_columns; i++) {
+		const struct cl_column *is =
+		    cl_table_column_id(&after->u.table, was->columns[i].id);
+
+		if (is && ex_layouts_drop(was->columns[i].layouts, is->layouts))
+			return true;
+	}
+	return false;
+}
+
 struct err *
 gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
     struct gw_change_locks *own)
@@ -417,9 +432,11 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 		const struct gw_claim *c = &claims->items[i];
 		const struct cl_table *t =
 		    cl_catalog_table(ch->stored, c->after->id);
+		bool loses_field =
+		    c->passive && drops_stored_field(t, c->after);
 
-		if (!stops_writers(
-			ch, claims, c, c->passive ? offline : hidden) ||
+		if (!stops_writers(ch, claims, c,
+			c->passive ? offline || loses_field : hidden) ||
 		    (c->lockable && is_held(ch, c->after->id)) ||
 		    !gw_rowlocks_of(s))
 			continue;
@@ -429,6 +446,9 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 		}
 		if (!c->passive)
 			busy[w.n_tables++] = t;
+		else if (loses_field)
+			TRY(gw_table_lock_at_manager(
+			    s, ch->arena, t, CL_SCHEMA_CHANGE));
 		else if (manner == GW_DDL_PASSIVE && c->changed)
 			TRY(gw_table_lock(
 			    s, ch->arena, t, CL_MAINTENANCE, false));

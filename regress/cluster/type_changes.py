@@ -66,6 +66,19 @@ def fields_change_beside_open_writers():
 
 
 @claim
+def only_a_dropped_field_waits_for_a_dump():
+    for c, add, drop in KINDS:
+        owner, dump, _ = sessions()
+        dump("begin isolation level repeatable read, read only",
+             "select from log", "lock table crate in access share mode")
+        owner(add)
+        dropped = waiting(owner, drop)
+        equal(dump.one(f"select ({c}).w from crate where id = 5"), 5)
+        dump("commit")
+        equal(dropped.result(), None)
+
+
+@claim
 def an_open_change_of_fields_stops_no_user():
     for (c, add, drop), end in itertools.product(KINDS, ("commit", "rollback")):
         owner, user, _ = sessions()

@@ -53,6 +53,17 @@ readers_above(const struct rule *r, uint32_t level)
 	       (empties ? GW_TAKES_ROWS_BELOW : 0);
 }
 
+static unsigned
+newcomers(unsigned later, uint32_t level)
+{
+	const unsigned columns = GW_TO_READ_COLUMNS | GW_TO_READ_ALL_COLUMNS;
+
+	if (level < CL_FEATURE_LOCK_RULES)
+		return later & ~columns;
+	return later |
+	       (later & GW_TO_READ_LAZILY ? GW_TO_READ_LAZILY_STRICTLY : 0);
+}
+
 unsigned
 gw_rule_bits(enum gw_rule rule, enum gw_party party, uint32_t level)
 {
@@ -78,9 +89,9 @@ gw_rule_bits(enum gw_rule rule, enum gw_party party, uint32_t level)
 	case GW_CONFLICTING_USERS:
 		return readers(r) | writers(r->locked, r->written);
 	case GW_NEWCOMERS:
-		return r->later;
+		return newcomers(r->later, level);
 	case GW_NEWCOMERS_ABOVE:
-		return r->later & GW_TO_READ_LAZILY;
+		return newcomers(r->later & GW_TO_READ_LAZILY, level);
 	case GW_UNLOCKED_INSERTERS:
 		return if_awaited(r->written, GW_TO_INSERT_UNLOCKED);
 	case GW_ROW_LOCKERS:

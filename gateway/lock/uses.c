@@ -11,6 +11,7 @@
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/compatibility.h"
 
 #define FEW_USES 16u
 /* How often a waiting session looks for the end of a gate's lease. */
@@ -653,7 +654,8 @@ stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
 		return false;
 	if (g->lasting && wanted & to & GW_TO_WRITE_VIEW)
 		return true;
-	if (wanted & GW_OWNER_IS_IDLE && g->lasting && is_newcomer(u, oid))
+	if (wanted & ~to & GW_TO_READ_STRICTLY && g->lasting &&
+	    is_newcomer(u, oid))
 		use_of(u, oid)->passed_idle = true;
 	if (g->lasting)
 		return wanted & to && !u->passes_lasting &&
@@ -735,6 +737,12 @@ gw_uses_waits_early(const struct gw_uses *u)
 	return u->session->waits_early(u->arg);
 }
 
+static unsigned
+intent_at_partition(const struct gw_uses *u)
+{
+	return GW_TO_READ_THEN_WRITE | (u->intent & GW_TO_READ_STRICTLY);
+}
+
 struct err *
 gw_uses_reach_read(
     const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
@@ -747,7 +755,7 @@ gw_uses_reach_read(
 	    (of = t->index ? cl_catalog_table(s->catalog, t->index->table)
 			   : t) &&
 	    (of->partitioning.parent || of->n_parents) &&
-	    (g = gate_before(u, cl_table_oid(of), GW_TO_READ_THEN_WRITE)) &&
+	    (g = gate_before(u, cl_table_oid(of), intent_at_partition(u))) &&
 	    g->lasting && gw_uses_can_restart(u)) {
 		u->gated = cl_table_oid(of);
 		return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
@@ -861,24 +869,36 @@ gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
 	gw_lock_wait_begin(&logged, s);
 	gw_uses_show_waits(u, &wait, 1);
 	while (!e && (g = gate_before(u, oid, to))) {
-		bool passes = g->lasting && !(to & GW_TO_WRITE_VIEW);
+		bool view = g->lasting && to & GW_TO_WRITE_VIEW;
+		bool passes =
+		    g->lasting && !view && !(to & GW_TO_READ_STRICTLY);
 
 		for (unsigned i = 0; i < sizeof owner; i++)
 			owner[i] = (uint8_t)(g->letter.pid >> (24 - 8 * i));
-		wait.mode = g->lasting && !passes ? GW_VIEW_WAIT_MODE : mode;
+		wait.mode = view ? GW_VIEW_WAIT_MODE : mode;
 		u->stopped_at = g->letter.gate;
 		u->kept_out_by = g->lasting ? g->letter.pid : 0;
 		e = wait_at_gate(
 		    s, a, g, passes, passes ? pass_us : timeout_at_us);
-		if (!e && !passes && u->cycles_seen > 1)
+		if (!e && view && u->cycles_seen > 1)
 			e = gw_deadlock_error(a);
-		if (world_mono_us(u->worker->world) >= pass_us)
+		if (world_mono_us(u->worker->world) >= pass_us &&
+		    !(to & GW_TO_READ_STRICTLY))
 			u->passes_lasting = u->timed_out = true;
 	}
+	if (e && u->kept_out_by && to & GW_TO_READ_STRICTLY)
+		e = sql_hint_release_11(e);
 	u->stopped_at = u->kept_out_by = u->cycles_seen = 0;
 	gw_uses_show_waits(u, NULL, 0);
 	gw_lock_wait_end(&logged, !e);
 	return gw_lock_wait_explain(&logged, e);
+}
+
+struct err *
+gw_gates_await_partition(
+    struct gw_uses *u, struct gw_stmt *s, struct arena *a, uint32_t oid)
+{
+	return gw_gates_await(u, s, a, oid, intent_at_partition(u));
 }
 
 /* ---- letters ---- */

@@ -100,10 +100,13 @@ bool gw_gates_keep(const struct gw_uses *u, uint32_t oid, unsigned to);
 /* Returns whether an INSERT without a key has to look for a table lock. */
 bool gw_gates_show_lock(const struct gw_stmt *s, const struct cl_table *t);
 /* Waits until gw_gates_stop is false. Fails with 55P03 or 57014, but passes a
- * lasting gate instead of timing out there. GW_TO_WRITE_VIEW does time out, and
- * gets 40P01 as the victim of a cycle. */
+ * lasting gate instead of timing out there. GW_TO_READ_STRICTLY does time out,
+ * and so does GW_TO_WRITE_VIEW, which gets 40P01 as the victim of a cycle. */
 struct err *gw_gates_await(struct gw_uses *u, struct gw_stmt *s,
     struct arena *a, uint32_t oid, unsigned to);
+/* The same for the result of gw_uses_take_gated. */
+struct err *gw_gates_await_partition(
+    struct gw_uses *u, struct gw_stmt *s, struct arena *a, uint32_t oid);
 
 /* ---- for other sessions ---- */
 

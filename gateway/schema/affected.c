@@ -153,6 +153,17 @@ keeps_columns(const struct cl_table *from, const struct cl_table *to)
 }
 
 static bool
+adds_columns(const struct cl_table *from, const struct cl_table *to)
+{
+	for (uint32_t i = 0; i < to->n_columns; i++)
+		if (!(to->columns[i].flags &
+			(CL_COL_DROPPED | CL_COL_HIDDEN)) &&
+		    !cl_table_column_id(from, to->columns[i].id))
+			return true;
+	return false;
+}
+
+static bool
 keeps_parents(const struct cl_table *from, const struct cl_table *to)
 {
 	for (uint32_t i = 0; i < from->n_parents; i++)
@@ -307,4 +318,10 @@ gw_affected_newcomers(struct gw_user_wait *w, const struct cl_catalog *from,
 	if (is && !keeps_names(was, is))
 		gw_affected_newcomers_by_rule(
 		    w, from, &was->u.table, GW_RULE_REMOVES_NAME);
+	if (is && !keeps_columns(&was->u.table, &is->u.table))
+		gw_affected_newcomers_by_rule(
+		    w, from, &was->u.table, GW_RULE_REMOVES_COLUMN);
+	if (is && adds_columns(&was->u.table, &is->u.table))
+		gw_affected_newcomers_by_rule(
+		    w, from, &was->u.table, GW_RULE_ADDS_COLUMN);
 }

@@ -115,7 +115,7 @@ struct gw_gate {
 };
 
 /* An idle owner's client may be waiting for a read on another connection, so
- * its gate lets readers pass. */
+ * its gate lets readers pass unless they are strict. */
 static struct cl_users_get
 lasting_letter(struct gw_gate *g, struct arena *a)
 {
@@ -133,7 +133,7 @@ lasting_letter(struct gw_gate *g, struct arena *a)
 		    mutate("idle_gate_closed"))
 			continue;
 		if (all[i].uses & GW_TO_READ_THEN_WRITE)
-			all[i].uses |= GW_OWNER_IS_IDLE;
+			all[i].uses |= GW_TO_READ_STRICTLY;
 		all[i].uses &=
 		    (uint16_t) ~(GW_TO_READ_THEN_WRITE | GW_TO_READ_LAZILY);
 	}

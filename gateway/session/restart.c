@@ -108,8 +108,7 @@ await_partition(struct gw_portal *p, const struct restart *r, uint32_t oid)
 
 	release_rows(&r->doer->stmt, r->locks);
 	gw_uses_withdraw(uses);
-	return gw_gates_await(
-	    uses, &r->doer->stmt, p->arena, oid, GW_TO_READ_THEN_WRITE);
+	return gw_gates_await_partition(uses, &r->doer->stmt, p->arena, oid);
 }
 
 /* ---- limits: each of these may pause, and returns whether to restart ---- */

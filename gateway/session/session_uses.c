@@ -1,5 +1,6 @@
 #include "gateway/session/session_uses.h"
 
+#include "base/mutate.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
@@ -56,6 +57,17 @@ is_in_snapshot(const struct gw_session *s)
 	       (s->overlay && gw_settings_derived(s->settings)->serializable);
 }
 
+/* A program of release 0.5.0 may read beside its own open migration. */
+static bool
+reads_strictly(const struct gw_session *s)
+{
+	uint32_t level = gw_settings_derived(s->settings)->compat_level;
+
+	return (!level || level >= CL_FEATURE_LOCK_RULES) &&
+	       gw_level(s->w) >= CL_FEATURE_LOCK_RULES &&
+	       !mutate("strict_reader_passes");
+}
+
 /* `p` is NULL before Execute. A reader that has a snapshot already would lose
  * its table by waiting for a change. */
 static unsigned
@@ -81,6 +93,9 @@ intent_of_statement(const struct gw_session *s, const struct gw_statement *st,
 	if (to & GW_TO_OPEN_CURSOR &&
 	    (s->nesting.routine || (q && !can_read_ahead(q))))
 		to |= GW_TO_READ_LAZILY;
+	if (reads_strictly(s))
+		to |= GW_TO_READ_STRICTLY |
+		      (to & GW_TO_READ_LAZILY ? GW_TO_READ_LAZILY_STRICTLY : 0);
 	return to | GW_TO_READ_THEN_WRITE;
 }
 
@@ -312,6 +327,25 @@ awaits_views(const struct gw_session *s)
 	return !level || level >= CL_FEATURE_TABLE_USERS;
 }
 
+/* Only such a read can depend on the absence of a further column. */
+static bool
+reads_all_columns(const struct cl_catalog *c, const struct sql_need *n)
+{
+	const struct cl_table *t =
+	    n->system ? NULL : cl_catalog_table(c, n->id);
+
+	for (uint32_t i = 0; t && i < t->n_columns; i++) {
+		const struct cl_column *column = &t->columns[i];
+
+		if (!(column->flags & (CL_COL_DROPPED | CL_COL_HIDDEN)) &&
+		    !(n->whole & CL_SELECT) &&
+		    (column->id >= n->n_columns ||
+			!(n->columns[column->id] & CL_SELECT)))
+			return false;
+	}
+	return t != NULL;
+}
+
 /* Returns at a moment when no gate stops any of the needs. */
 static struct err *
 pass_gates(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
@@ -324,6 +358,10 @@ pass_gates(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 
 		if (n->kind == CL_VIEW && need_writes(n) && awaits_views(s))
 			to |= GW_TO_WRITE_VIEW;
+		if (to & GW_TO_READ_STRICTLY)
+			to |= GW_TO_READ_COLUMNS |
+			      (reads_all_columns(c, n) ? GW_TO_READ_ALL_COLUMNS
+						       : 0);
 		if (gw_gates_stop(s->relations, oid, to)) {
 			TRY(await_gate(s, a, c, oid, to));
 			n = needs;

@@ -23,6 +23,8 @@ SCHEMA = """
     create table leaf2 partition of tree for values in (2);
     insert into tree values (1), (2)"""
 COUNT = "select count(*) from t"
+# The readers of release 0.5.0 pass more uncommitted changes.
+BEGIN_11 = "begin; set local skaidb.compatibility_level = 11;"
 
 
 def fresh():
@@ -364,8 +366,8 @@ def a_block_passes_a_reader_that_waits_for_its_earlier_change():
 def commit_waits_for_later_readers_unless_they_wait_for_it():
     owner = fresh()
     owner.run("begin; alter table t alter v type bigint")
-    reader = Session("begin; " + COUNT)
-    writer = Session("begin; declare c cursor for table t; fetch c")
+    reader = Session(BEGIN_11 + COUNT)
+    writer = Session(BEGIN_11 + "declare c cursor for table t; fetch c")
     written = writer.blocked("insert into t values (0)", by=owner)
     committed = owner.blocked("commit", by=reader)
     equal(reader.run(COUNT), [(3000,)])
@@ -392,7 +394,8 @@ def only_a_reader_that_may_write_waits_for_an_uncommitted_truncate():
         owner, user = fresh(), Session()
         owner.run("begin; savepoint s; truncate other; rollback to s;" + change)
         with at_work(owner):
-            for first in ("", "begin read only;", "set local lock_timeout = 20;",
+            for first in ("", "begin read only;",
+                          BEGIN_11 + "set local lock_timeout = 20;",
                           "begin isolation level repeatable read;",
                           "set local skaidb.compatibility_level = 10;"):
                 equal((first, user.run(first + COUNT)), (first, [(3000,)]))
@@ -407,7 +410,7 @@ def a_reader_passes_an_idle_truncate_and_never_sees_its_rows_vanish():
     for name, truncated, left in ("t", "t", 2999), ("tree", "leaf1", 1):
         owner = fresh()
         owner.run("begin; truncate " + truncated)
-        reader = Session("begin; table " + name)
+        reader = Session(BEGIN_11 + "table " + name)
         deleted = reader.blocked(f"delete from {name} where {name}::text ~ '^.1[,)]';"
                                  f"select count(*) from {name}", by=owner)
         equal((owner.run("commit"), deleted.result()), ("40P01", [(left,)]))
@@ -425,7 +428,7 @@ def an_idle_truncate_commits_if_the_waiting_reader_needs_no_lost_rows():
     for name, change in TRUNCATIONS:
         owner = fresh()
         owner.run("begin; alter table log add m int;" + change)
-        user = Session("begin; table " + name)
+        user = Session(BEGIN_11 + "table " + name)
         written = user.blocked("insert into log values (1)", owner)
         equal((change, owner.run("commit"), written.result(), user.run("commit")),
               (change, None, None, None))
@@ -436,10 +439,45 @@ def a_reader_that_passes_an_idle_replacement_goes_on_with_the_new_table():
     for name, change in REPLACEMENTS:
         owner = fresh()
         owner.run("begin; alter table log add m int;" + change)
-        user = Session("begin; table " + name)
+        user = Session(BEGIN_11 + "table " + name)
         written = user.blocked(f"insert into log values (1); table {name}", owner)
         equal((change, owner.run("commit"), written.result(), user.run("commit")),
               (change, None, owner.run("table " + name), None))
+
+
+@claim
+def above_level_11_a_reader_waits_for_an_idle_owner_or_times_out():
+    changes = [(change, "table " + name) for name, change in TRUNCATIONS]
+    changes.append(("alter table other add r float default random()",
+                    "declare c cursor for select random() from other;"
+                    "select id from other"))
+    for change, query in changes:
+        owner, user = fresh(), Session()
+        owner.cur.execute("begin;" + change)
+        error = cluster.refusal(f"begin; set local lock_timeout = 3500; {query}")
+        equal((change, error and error.pgcode), (change, "55P03"))
+        check("compatibility_level = 11" in error.diag.message_hint, error)
+        rows = user.blocked("begin;" + query, by=owner)
+        equal((owner.run("commit"), rows.result(), user.run("commit")),
+              (None, owner.run(query.rsplit(";", 1)[-1]), None))
+
+
+@claim
+def above_level_11_a_reader_that_may_write_sees_one_set_of_columns():
+    for change, rows in (("add x int default 5", [(1, 0, 5)]), ("drop v", [(1,)]),
+                         ("rename v to w", [(1, 0)]),
+                         ("alter v type text", [(1, "0")])):
+        owner, user = fresh(), Session()
+        owner.cur.execute("begin; alter table other " + change)
+        for first in "", "begin read only;", BEGIN_11:
+            equal((user.run(first + "table other"), user.run("rollback")),
+                  ([(1, 0)], None))
+        if "add" in change:
+            equal((user.run("begin; select id from other"), user.run("rollback")),
+                  ([(1,)], None))
+        read = user.blocked("begin; table other", by=owner)
+        equal((owner.run("commit"), read.result(),
+               user.run("delete from other returning *")), (None, rows, rows))
 
 
 @claim
@@ -486,7 +524,7 @@ def a_reader_beyond_its_timeout_fails_rather_than_read_a_truncated_table():
         owner = fresh()
         owner.run("begin; alter table log add m int;" + change)
         with at_work(owner):
-            user = Session("begin; set lock_timeout = 20; table " + name)
+            user = Session(BEGIN_11 + "set lock_timeout = 20; table " + name)
         written = user.blocked("reset lock_timeout; insert into log values (1)", owner)
         equal((change, owner.run("commit"), written.result(), user.run(COUNT),
                user.run("table " + name)), (change, None, None, [(3000,)], "40001"))

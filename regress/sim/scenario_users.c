@@ -7,6 +7,8 @@
 #define MS     SCRIPT_MS
 #define RELOAD "TRUNCATE one; INSERT INTO one VALUES (1, 0)"
 #define COUNT  "SELECT count(*) FROM one"
+/* The readers of release 0.5.0 pass more uncommitted changes. */
+#define BEGIN_11 "BEGIN; SET LOCAL skaidb.compatibility_level = 11; "
 
 static void
 expect_busy(
@@ -54,8 +56,8 @@ late_users(struct script *s)
 	struct script_session *writer = script_session(s);
 
 	script_run(s, owner, "BEGIN; ALTER TABLE one ALTER v TYPE numeric");
-	script_run(s, reader, "BEGIN; " COUNT);
-	script_run(s, writer, "BEGIN; " COUNT);
+	script_run(s, reader, BEGIN_11 COUNT);
+	script_run(s, writer, BEGIN_11 COUNT);
 	script_send(s, writer, "UPDATE one SET v = 2; " COUNT "; COMMIT");
 	script_send(s, owner, "COMMIT");
 	expect_busy(s, owner, 2000, true);
@@ -74,12 +76,12 @@ readers_of_reload(struct script *s)
 
 	script_run(s, owner, "BEGIN; " RELOAD);
 	script_send(s, owner, "SELECT pg_sleep(6); COMMIT");
-	script_send(s, user, "BEGIN; " COUNT "; UPDATE one SET v = 2; COMMIT");
+	script_send(s, user, BEGIN_11 COUNT "; UPDATE one SET v = 2; COMMIT");
 	script_await(s, owner);
 	script_await(s, user);
 	script_run(s, owner, "BEGIN; " RELOAD);
 	script_send(s, owner, "SELECT pg_sleep(2)");
-	script_send(s, user, "BEGIN; " COUNT "; COMMIT");
+	script_send(s, user, BEGIN_11 COUNT "; COMMIT");
 	expect_busy(s, user, 1000, true);
 	expect_busy(s, user, 6000, false);
 	script_await(s, owner);
@@ -95,7 +97,7 @@ inserter_after_idle_reload(struct script *s)
 	struct script_session *user = script_session(s);
 
 	script_run(s, owner, "BEGIN; " RELOAD);
-	script_run(s, user, "BEGIN; " COUNT);
+	script_run(s, user, BEGIN_11 COUNT);
 	script_send(s, user, "INSERT INTO one VALUES (2, 0); COMMIT");
 	expect_busy(s, user, 1000, true);
 	script_run(s, owner, "COMMIT");
@@ -103,6 +105,19 @@ inserter_after_idle_reload(struct script *s)
 	script_expect(s, script_run(s, owner, COUNT), "2",
 	    "the row goes to the reloaded table");
 	script_run(s, owner, "DELETE FROM one WHERE k = 2");
+}
+
+static void
+strict_reader_of_idle_reload(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *user = script_session(s);
+
+	script_run(s, owner, "BEGIN; " RELOAD);
+	script_send(s, user, "BEGIN; " COUNT "; UPDATE one SET v = 2; COMMIT");
+	expect_busy(s, user, 7000, true);
+	script_run(s, owner, "COMMIT");
+	script_await(s, user);
 }
 
 /* The cursor cannot store its rows, so the change has to fail. */
@@ -396,6 +411,7 @@ work(struct client *c)
 	static const struct named_script all[] = {NAMED_SCRIPT(long_reader),
 	    NAMED_SCRIPT(late_users), NAMED_SCRIPT(readers_of_reload),
 	    NAMED_SCRIPT(inserter_after_idle_reload),
+	    NAMED_SCRIPT(strict_reader_of_idle_reload),
 	    NAMED_SCRIPT(cursor_before_reload),
 	    NAMED_SCRIPT(reader_beside_queued_lock),
 	    NAMED_SCRIPT(writer_at_gate), NAMED_SCRIPT(abandoned_gate),

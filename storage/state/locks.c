@@ -94,7 +94,7 @@ st_lock_req_init(
 		wants[kept] = wants[i];
 		wants[kept].hash =
 		    XXH3_64bits(wants[i].key.p, wants[i].key.len);
-		wants[kept].blocked = wants[kept].upgrades = false;
+		wants[kept].blocked = wants[kept].passes = false;
 		wants[kept].link = (struct list){NULL, NULL};
 		wants[kept].req = req;
 		kept++;
@@ -223,12 +223,13 @@ run_in_the_way(const struct st_locks *l, const struct st_lock_want *w)
 	return NULL;
 }
 
-/* An upgrade waits only for granted locks. A waiter ahead of it may need the
- * lock that its owner has, so waiting for that one could be a deadlock. */
+/* A row lock waits only for granted ones, and its place decides only which of
+ * two free requests goes first. A waiter ahead may need a lock of its owner, so
+ * waiting for that one could be a deadlock. */
 static bool
 passes_waiters(const struct st_lock_want *w)
 {
-	return w->upgrades && !mutate("upgrade_overtaken");
+	return w->passes && !mutate("waiter_awaited");
 }
 
 /* Whether w waits for x, which stands before it. */
@@ -285,6 +286,7 @@ place_of(const struct st_locks *l, struct st_lock_want *w)
 
 	if (!w->req->by)
 		return bucket;
+	w->passes = true;
 	LIST_FOREACH(at, bucket)
 	{
 		const struct st_lock_want *x =
@@ -300,7 +302,7 @@ place_of(const struct st_locks *l, struct st_lock_want *w)
 		fits = fits && (x->blocked || !conflict(x, w));
 		if (!st_lock_same_owner(x->req->by, w->req->by))
 			continue;
-		if (x->blocked && x->lock >= w->lock && !has)
+		if (x->blocked && x->lock >= w->lock && !fits)
 			return at->next;
 		has |= !x->blocked;
 	}
@@ -311,7 +313,6 @@ place_of(const struct st_locks *l, struct st_lock_want *w)
 		has = owns(l, w->req->by, &any, true);
 		fits = fits && !run_in_the_way(l, w);
 	}
-	w->upgrades = has;
 	return (has || fits) && waits ? waits : later;
 }
 

@@ -14,7 +14,7 @@
  * Requests may have an owner (row locks of sessions, rowlocks.h).  Those of one
  * owner are not in each other's way, and who has a lock on a key, or waits for
  * it longer, goes before others who wait for it. So does who need not wait: as
- * in PostgreSQL, a waiter is in nobody's way. An upgrade never waits for one.
+ * in PostgreSQL, a waiter is in nobody's way.
  *
  * A large prepared part has runs (key_runs.h) in place of wants. They are
  * granted from the start, and stand before every queue of their keys. The same
@@ -54,7 +54,7 @@ struct st_lock_want {
 	bool writes; /* prepared: readers of the key wait for it */
 	/* The structure's own. */
 	bool blocked;
-	bool upgrades; /* its owner had a lock on the key when it asked */
+	bool passes; /* it waits only for granted locks */
 	uint64_t hash;
 	struct list link;
 	struct st_lock_req *req;

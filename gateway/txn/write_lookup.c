@@ -29,6 +29,9 @@ struct lookup {
 	size_t n_kinds;
 	struct str *keys; /* room for those of one get, ... */
 	size_t *at;       /* ... and for the positions of their writes */
+	/* By edit: its row has changed, so the executor will not write its
+	 * present unique values, and they need no locks. */
+	bool *outdated;
 	bool may_yield;
 	bool fails; /* a key is taken, so the statement needs no further lock */
 	/* Of the present step: its edits, and its sql_lock_req.busy. */
@@ -255,6 +258,7 @@ look_below(struct lookup *l, struct kind kind)
 	for (size_t i = from; i < kind.end; i++) {
 		if (wr->w[i].edit < l->first_edit ||
 		    wr->w[i].edit >= l->end_edit ||
+		    (what.table->index && l->outdated[wr->w[i].edit]) ||
 		    !is_alike(&wr->w[i], &wr->w[from]) ||
 		    !must_look(wr, &wr->w[i]))
 			continue;
@@ -288,6 +292,7 @@ look_below(struct lookup *l, struct kind kind)
 			    !found[i] || rows[i].stamp != w->stamp;
 		else if (sql_unique_is_guard(w))
 			wr->changed[at[i]] = found[i];
+		l->outdated[w->edit] |= !w->table->index && wr->changed[at[i]];
 		wr->yielded |=
 		    l->may_yield && wr->taken[at[i]] && w->yields && w->looked;
 		l->fails |= wr->taken[at[i]] && fails_if_taken(wr, w) &&
@@ -376,6 +381,7 @@ gw_writes_look_up(struct writing *wr)
 	l.may_yield = wr->w->yields && wr->os->src.stmt->locks;
 	for (size_t i = 0; i < wr->n; i++)
 		add_write(&l, i);
+	l.outdated = NEW_N(wr->arena, bool, l.batch.n);
 	TRY(gw_new_parent_probe(wr->os, wr->arena, wr->w));
 	if (wr->busy)
 		return look_at_edits(&l.batch, 0, l.batch.n, wr->busy);

@@ -19,9 +19,6 @@ struct gw_locked_table {
 	enum cl_table_mode mode; /* of the first lock */
 	/* The oldest snapshot that has read it under the lock, or NULL. */
 	struct gw_snapshot *read;
-	/* If the transaction's snapshot is older, the time of the grant. */
-	cl_stamp granted;
-	bool is_new; /* the running LOCK TABLE has taken it */
 };
 
 static struct gw_locked_table *
@@ -65,30 +62,6 @@ gw_locked_read_begin(
 	gw_snapshot_unref(l->read);
 	l->read = NULL;
 	l->mode = mode;
-	l->granted = 0;
-	l->is_new = true;
-}
-
-/* The transaction's snapshot keeps the later versions too. Without a timestamp,
- * COMMIT looks further back. */
-void
-gw_locked_read_granted(
-    struct gw_stmt *s, struct arena *a, const struct gw_snapshot *block)
-{
-	struct gw_snapshot *now = NULL;
-
-	for (struct gw_locked_table *l = s->pending ? s->pending->locked : NULL;
-	     l; l = l->next) {
-		if (l->is_new && block && block->kept.stamp) {
-			if (!now) {
-				now = gw_snapshot_new(a, s->worker);
-				(void)gw_snapshot_take(now, s, a, 0);
-			}
-			l->granted = now->n_uncovered ? 0 : now->kept.stamp;
-		}
-		l->is_new = false;
-	}
-	gw_snapshot_unref(now);
 }
 
 bool
@@ -221,7 +194,6 @@ validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l)
 	    cl_catalog_table(gw_view_now(s->view, s->worker), l->id);
 	/* The announcement must not count as a write of the statement. */
 	struct gw_stmt own = *s;
-	cl_stamp read = l->read->kept.stamp;
 	struct gw_raw_table t;
 	const char *name;
 	bool same = false;
@@ -235,8 +207,7 @@ validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l)
 	else
 		TRY(gw_await_old_writes(&own, a, l->id));
 	if (!same)
-		TRY(compare(
-		    &own, a, t, l->granted > read ? l->granted : read, &same));
+		TRY(compare(&own, a, t, l->read->kept.stamp, &same));
 	gw_stmt_progress(s);
 	if (same)
 		return NULL;
@@ -246,7 +217,7 @@ validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l)
 			   "transaction read it",
 			   name),
 		"A node was unreachable or restarted while the table was "
-		"locked."),
+		"locked, or the snapshot is older than the lock."),
 	    "Retry the transaction.");
 }
 

@@ -13,10 +13,6 @@
 /* Call it before LOCK TABLE takes a mode that blocks writers. */
 void gw_locked_read_begin(
     struct gw_stmt *s, const struct cl_table *t, enum cl_table_mode mode);
-/* Call it after that statement, with the transaction's snapshot or NULL. Writes
- * between the two have bypassed no lock. Yields if there is a snapshot. */
-void gw_locked_read_granted(
-    struct gw_stmt *s, struct arena *a, const struct gw_snapshot *block);
 /* Whether the transaction has locked a table against writers, or has changed a
  * definition. It may then discard a table that it has copied, so its queries
  * must not read a stale replica. */

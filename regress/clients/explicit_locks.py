@@ -148,13 +148,12 @@ def the_eight_table_lock_modes_conflict_as_documented():
 
 
 @claim
-def a_write_before_a_table_lock_does_not_fail_its_holder():
-    for change in "truncate xl_copy", "drop table xl_copy":
-        table("xl_copy", 3)
-        a = run(session(), "begin isolation level repeatable read", "select 1")
-        run(session(), "insert into xl_copy values (99, 1)")
-        run(a, "lock xl_copy", "table xl_copy", change, "commit")
-    table("xl_copy", 4)
+def a_locked_table_is_discarded_only_if_its_reads_saw_all_rows():
+    table("xl_copy", 3)
+    a = run(session(), "begin isolation level repeatable read", "select 1")
+    run(session(), "insert into xl_copy values (99, 1)")
+    run(a, "lock xl_copy", "table xl_copy", "truncate xl_copy")
+    check(isinstance(Later(a, "commit").end(), errors.SerializationFailure))
     # A read under a lock that was released does not count.
     run(a, "begin", "savepoint s", "lock xl_copy", "table xl_copy", "rollback to s")
     run(session(), "insert into xl_copy values (98, 1)")

@@ -252,6 +252,5 @@ gw_util_lock(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_session_locks_begin(s, p->arena, "LOCK TABLE"));
 	for (uint32_t i = 0; i < l->tables.n; i++)
 		TRY(lock_name(s, p, &l->tables.items[i]));
-	gw_locked_read_granted(&p->stmt, p->arena, gw_txn_info(s).snapshot);
 	return NULL;
 }

@@ -272,8 +272,11 @@ event_of_call(struct run *r, struct gw_proposal *p)
 	if (p->call->why)
 		p->why = p->call->why;
 	p->answer = answer_of(r, p);
+	/* A statement that has only lost a race can still resolve its names
+	 * again (gateway/schema/rebind.h). */
 	if (kind_of(p) == CL_MSG_PROPOSE &&
-	    p->msg.placement == CL_PLACEMENT_CATALOG)
+	    p->msg.placement == CL_PLACEMENT_CATALOG &&
+	    !(p->answer && p->answer->outcome == CL_FALSE))
 		r->stmt->ops->changed_catalog = true;
 	/* In their answers, `stamp` is something else. */
 	if (p->answer && p->answer->outcome == CL_APPLIED && !p->op.stage &&

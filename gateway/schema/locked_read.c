@@ -11,6 +11,7 @@
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending_int.h"
 #include "sql/access/need.h"
+#include "sql/bind/compatibility.h"
 #include "sql/partition/tree.h"
 
 struct gw_locked_table {
@@ -19,6 +20,7 @@ struct gw_locked_table {
 	enum cl_table_mode mode; /* of the first lock */
 	/* The oldest snapshot that has read it under the lock, or NULL. */
 	struct gw_snapshot *read;
+	bool followed; /* a query with another snapshot has run since */
 };
 
 static struct gw_locked_table *
@@ -61,6 +63,7 @@ gw_locked_read_begin(
 	}
 	gw_snapshot_unref(l->read);
 	l->read = NULL;
+	l->followed = false;
 	l->mode = mode;
 }
 
@@ -104,6 +107,9 @@ gw_locked_read_note(
 	if (!s->pending || !s->pending->locked || !s->snapshot ||
 	    s->snapshot->past)
 		return NULL;
+	for (struct gw_locked_table *l = s->pending->locked; l; l = l->next)
+		l->followed |=
+		    l->read && l->read->kept.stamp != s->snapshot->kept.stamp;
 	for (const struct sql_need *n = query->needs; n; n = n->next) {
 		const struct cl_table *t = cl_catalog_table(s->catalog, n->id);
 		const struct cl_table **all;
@@ -221,15 +227,27 @@ validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l)
 	    "Retry the transaction.");
 }
 
+/* A transaction that has changed nothing is consistent if it has used one
+ * snapshot. Programs of 0.5.0 expect no scan at the COMMIT of any other. */
+static bool
+reader_relies(
+    struct arena *a, const struct sql_env *env, const struct gw_locked_table *l)
+{
+	return l->followed && !sql_written_for(a, env, SQL_RELEASE_11) &&
+	       !mutate("reader_trusts_table_lock");
+}
+
 struct err *
-gw_locked_read_validate(struct gw_stmt *s, struct arena *a, bool wrote)
+gw_locked_read_validate(
+    struct gw_stmt *s, struct arena *a, const struct sql_env *env, bool wrote)
 {
 	const struct gw_pending *p = s->pending;
 
-	if (!(wrote || p->n_undo) || mutate("table_lock_trusted"))
+	if (mutate("table_lock_trusted"))
 		return NULL;
 	for (const struct gw_locked_table *l = p->locked; l; l = l->next)
-		if (l->read && is_locked(s, l->id))
+		if (l->read && is_locked(s, l->id) &&
+		    (wrote || p->n_undo || reader_relies(a, env, l)))
 			TRY(validate(s, a, l));
 	return NULL;
 }

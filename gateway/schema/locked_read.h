@@ -24,6 +24,6 @@ struct err *gw_locked_read_note(
 /* At COMMIT: fails with 40001 if another transaction has changed a table since
  * such a read. */
 struct err *gw_locked_read_validate(
-    struct gw_stmt *s, struct arena *a, bool wrote);
+    struct gw_stmt *s, struct arena *a, const struct sql_env *env, bool wrote);
 
 #endif

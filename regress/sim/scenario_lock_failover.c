@@ -221,7 +221,7 @@ restart_before_grant(struct script *s)
 /* A node that the holder's gateway could not reach has no barrier until the
  * next renewal. COMMIT must notice a write that has passed. */
 static void
-unreached_node(struct script *s)
+bypass_lock(struct script *s, const char *read, const char *commit)
 {
 	struct script_session *holder = script_at_first_gateway(s),
 			      *writer = script_session(s);
@@ -238,15 +238,26 @@ unreached_node(struct script *s)
 	client_sleep(s->client, 8 * SECOND);
 	script_run(s, holder, "BEGIN; LOCK fast IN SHARE MODE");
 	sim_net_heal(s->fleet->sim);
-	if (!script_run(
-		s, holder, "UPDATE one SET v = (SELECT v + 1 FROM fast)") ||
+	if (!script_run(s, holder, read) ||
 	    !client_query(
-		&writer->client, &r, &started, "UPDATE fast SET v = 5") ||
+		&writer->client, &r, &started, "UPDATE fast SET v = v + 5") ||
 	    r.status != SIM_PG_OK)
 		return;
-	if (client_query(&holder->client, &r, &started, "COMMIT") &&
+	if (client_query(&holder->client, &r, &started, "%s", commit) &&
 	    r.status == SIM_PG_OK)
 		run_fail(s->client->run, "%s: COMMIT missed a write", s->name);
+}
+
+static void
+unreached_node(struct script *s)
+{
+	bypass_lock(s, "UPDATE one SET v = (SELECT v + 1 FROM fast)", "COMMIT");
+}
+
+static void
+unreached_by_reader(struct script *s)
+{
+	bypass_lock(s, "TABLE fast", "TABLE fast; COMMIT");
 }
 
 /* LOCK TABLE asks every node. The gateway meets one dead node first, and must
@@ -278,6 +289,7 @@ static const struct {
     {"a row lock of a dead gateway", row_lock_of_dead_gateway},
     {"a commit of a dead gateway", commit_of_dead_gateway},
     {"a node is unreachable during LOCK", unreached_node},
+    {"a node is unreachable during a reader's LOCK", unreached_by_reader},
     {"two nodes lose power", two_nodes},
     {"a node restarts under a table lock", restarted_node},
     {"a node restarts before the grant", restart_before_grant},

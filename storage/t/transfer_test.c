@@ -539,6 +539,35 @@ silence_counts_from_the_first_lock(void)
 	on_cluster(after_a_wait);
 }
 
+static void
+of_a_silent_holder(struct rig *r)
+{
+	enum { HOLDER = 101 };
+	const uint8_t session[16] = {HOLDER};
+	struct st_copies copies = {.arena = r->arena};
+	struct st_tenure *t;
+
+	begin_scene();
+	t = st_tenure_of(x.leader[HOME]);
+	AWAIT(world_watch_us(nr.node->world) > CL_ROWS_SILENT_US);
+	MUST(gets_lock(r->arena, HOLDER, STAYS, 0));
+	st_holder_find(nr.node, session)->heard_us = 0;
+	st_copies_of_rows(&copies, t, NULL);
+	st_copies_of_silence(&copies, nr.node);
+	st_holder_end(nr.node, st_holder_find(nr.node, session));
+	st_copies_install(&copies, t);
+	CHECK(st_holder_find(nr.node, session)->heard_us <=
+	      world_watch_us(nr.node->world) - CL_ROWS_SILENT_US / 2);
+	st_holder_end(nr.node, st_holder_find(nr.node, session));
+	end_scene();
+}
+
+static void
+a_copy_brings_the_silence_of_its_holder(void)
+{
+	on_cluster(of_a_silent_holder);
+}
+
 struct locking {
 	struct cl_lock m;
 	struct cl_rows rows;
@@ -1165,6 +1194,8 @@ CU_MAIN("transfer",
     {"locks_outlast_a_term_without_entries",
 	locks_outlast_a_term_without_entries},
     {"silence_counts_from_the_first_lock", silence_counts_from_the_first_lock},
+    {"a_copy_brings_the_silence_of_its_holder",
+	a_copy_brings_the_silence_of_its_holder},
     {"an_ended_transaction_joins_no_queue",
 	an_ended_transaction_joins_no_queue},
     {"skipped_writes_are_recorded", skipped_writes_are_recorded},

@@ -598,7 +598,7 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 	TRY(gw_txn_columns_commit(s, p));
 	p->stmt.locks = s->locks;
 	TRY(gw_locked_read_validate(
-	    &p->stmt, a, gw_overlay_bytes(s->overlay) > 0));
+	    &p->stmt, a, &p->env, gw_overlay_bytes(s->overlay) > 0));
 	TRY(gw_capture_check(&p->stmt, a, s->overlay));
 	TRY(gw_pending_prepare(&p->stmt, a, s->snapshot));
 	TRY(gw_txn_xid_prepare(s, a));

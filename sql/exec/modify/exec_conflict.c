@@ -169,7 +169,7 @@ await_writers(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	struct sql_get_req req = {.table = t,
 	    .fresh = true,
 	    .anywhere = !by_key,
-	    .rewrites = by_key || x->src->repeatable,
+	    .rewrites = by_key,
 	    .lock = {SQL_ROW_SHARE, SQL_ROW_WRITERS, .unrecorded = !by_key,
 		.busy = met.busy}};
 	struct sql_edit **es = NEW_N(a, struct sql_edit *, met.n);

@@ -65,15 +65,16 @@ def compare(want, got, accepted, numbers=None):
 
 
 def failed_claims(output):
-    """Returns the messages of a client's failed claims, without tracebacks. A client
-    that ends early has skipped claims, which is a further failure."""
+    """Returns the messages of a client's failed claims, without tracebacks and the
+    details of errors. A client that ends early has skipped claims, which is a further
+    failure."""
     failures, in_message, finished = [], False, False
     for line in output:
         if re.fullmatch(r"\d+ passed, \d+ failed", line):
             in_message, finished = False, True
         elif line.startswith(("FAIL", "ok ", "Traceback")):
             in_message = line.startswith("FAIL")
-        if in_message and line:
+        if in_message and line and not line.startswith("DETAIL: "):
             failures.append(line)
     return failures if finished else [*failures, "it ended early:", *output[-10:]]
 

@@ -1,7 +1,11 @@
 #include "gateway/kv/source_int.h"
 
+#include "base/mutate.h"
+#include "cluster/catalog_kind.h"
 #include "cluster/chunk.h"
 #include "cluster/row.h"
+#include "expr/record/layout.h"
+#include "expr/record/record.h"
 #include "expr/table.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/kv/early_rows.h"
@@ -17,6 +21,8 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/user_type.h"
+#include "sql/sql.h"
 
 struct gw_source *
 gw_source_of(struct sql_source *s)
@@ -172,6 +178,55 @@ columns_known(const struct cl_table *t, struct str value)
 	return true;
 }
 
+struct field_count {
+	const struct cl_catalog *catalog;
+	bool *exceeded;
+};
+
+static void
+count_fields_ev(const void *arg, struct arena *a, uint32_t type,
+    struct val **fields, uint32_t *n)
+{
+	const struct field_count *x = arg;
+	const struct cl_object *o = sql_type_object(x->catalog, type);
+	uint32_t n_columns = 0, known = 0;
+	const struct cl_column *columns =
+	    o ? cl_object_columns(o, &n_columns) : NULL;
+
+	(void)a;
+	for (uint32_t i = 0; i < n_columns; i++)
+		known += sql_column_visible(&columns[i]);
+	for (uint32_t i = known; o && i < *n; i++)
+		*x->exceeded |= !(*fields)[i].null;
+}
+
+/* A row that is newer than the statement can have a value in a field that its
+ * type has gained since. The statement could lose that value, as in a routine's
+ * variable, or show it in the wrong place. */
+static struct err *
+check_fields(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
+    const struct val *vals)
+{
+	const struct sql_read *what = in->what;
+	bool exceeded = false;
+
+	if (in->own || (what->in_snapshot && !what->rewrites && !in->locked))
+		return NULL;
+	for (uint32_t i = 0; i < what->n_columns; i++) {
+		struct val v = vals[i];
+
+		if (!v.null && ex_may_hold_records(v.type))
+			TRY(ex_records_edit(a, count_fields_ev,
+			    &(struct field_count){
+				src->stmt->catalog, &exceeded},
+			    &v));
+	}
+	return exceeded && gw_has_level(src->stmt, CL_FEATURE_STORED_LAYOUTS) &&
+		       !mutate("later_field_unnoticed")
+		   ? outgrown(src, a)
+		   : NULL;
+}
+
 static struct err *
 row_values(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
     struct sql_row *out)
@@ -266,6 +321,7 @@ gw_source_row(struct gw_source *src, struct arena *a,
 	out->stamp = head.stamp;
 	gw_stmt_saw(src->stmt, head.stamp);
 	TRY(row_values(src, a, in, out));
+	TRY(check_fields(src, a, in, out->vals));
 	*found = true;
 	return in->filter ? test_filter(src, a, in, out->vals, found) : NULL;
 }

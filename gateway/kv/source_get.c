@@ -264,7 +264,8 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		size_t i = b->keys[r];
 		struct gw_route to;
 		struct gw_row_in row = {&g->what->read, g->keys[i],
-		    in->rows[r].value, g->what->filter, .reader = reader};
+		    in->rows[r].value, g->what->filter, .reader = reader,
+		    .locked = g->locks != NULL};
 
 		TRY(gw_source_row(
 		    g->src, g->arena, &row, &g->rows[i], &g->found[i]));

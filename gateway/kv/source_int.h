@@ -37,6 +37,8 @@ struct gw_row_in {
 	const struct expr *filter;      /* to be tested here, or NULL */
 	const struct ex_reader *reader; /* of what->columns, or NULL */
 	bool by_index; /* a node has found it by a secondary index */
+	bool locked;   /* it came with its lock, so it is the newest version */
+	bool own;      /* the transaction has written it */
 };
 /* It, in the columns that were asked for. *found false for an absent row or one
  * that the filter rejects. */

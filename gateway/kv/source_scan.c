@@ -1075,7 +1075,7 @@ emit_stored(struct sql_scan *sc, struct arena *a, const struct cl_row *in,
 	struct gw_row_in copy = {&sc->what->read,
 	    sc->what->index ? row_pk(sc, in->key) : order, in->value,
 	    filtered ? NULL : sc->what->filter, sc->reader,
-	    sc->what->index != NULL};
+	    .by_index = sc->what->index != NULL};
 
 	if (sc->retained &&
 	    gw_retained_add(sc->retained, &copy.key, &copy.value)) {

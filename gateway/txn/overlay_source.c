@@ -124,7 +124,8 @@ change_row(struct gw_overlay_source *os, struct arena *a,
     const struct sql_read *what, const struct gw_row_change *c,
     struct sql_row *row, bool *found)
 {
-	struct gw_row_in in = {what, c->key, c->value, .filter = what->filter};
+	struct gw_row_in in = {
+	    what, c->key, c->value, .filter = what->filter, .own = true};
 
 	/* An unpacked sample may live no longer than its scan. */
 	if (gw_series_has_chunks(os, what->table)) {

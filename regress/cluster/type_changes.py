@@ -109,6 +109,37 @@ def an_older_statement_keeps_a_new_field():
 
 
 @claim
+def a_waiting_statement_loses_no_value_of_a_new_field():
+    for (c, add, _), sql in itertools.product(KINDS, (
+            "update crate set n = 2 where id = 1",
+            "insert into crate values (1) on conflict (id) do update set n = 2",
+            "do 'declare r crate; begin select * into r from crate where id = 1"
+            " for update; update crate set {0} = r.{0} where id = 1; end'")):
+        owner, user, _ = sessions()
+        owner("create function keep() returns trigger language plpgsql as"
+              " 'begin return new; end'; create trigger keep before update on crate"
+              " for each row execute function keep()")
+        owner("begin; update crate set n = 1 where id = 1")
+        state = waiting(user, sql.format(c))
+        owner(add, f"update crate set {c}.d = 9 where id = 1; commit")
+        equal((state.result(), owner.one(f"select {c}::text from crate where id = 1")),
+              (None, "(1,-1,9)"), sql)
+
+
+@claim
+def a_locking_query_shows_a_new_field_in_its_place():
+    for c, add, drop in KINDS:
+        owner, user, _ = sessions()
+        owner("create table seen (j jsonb)")
+        owner("begin; update crate set n = 1 where id = 1")
+        state = waiting(user, f"insert into seen select to_jsonb({c}) from crate"
+                        " where id = 1 for update")
+        owner(drop, add, f"update crate set {c}.d = 9 where id = 1; commit")
+        equal((state.result(), owner.one("select j from seen")),
+              (None, {"h": -1, "d": 9}))
+
+
+@claim
 def a_copy_keeps_the_fields_that_it_began_with():
     for c, add, drop in KINDS:
         owner, user, _ = sessions()

@@ -384,6 +384,20 @@ admit(struct sql_exec *x, struct sql_leaf *l)
 	return NULL;
 }
 
+/* Only a detach refuses a row that moves. Unlike an insert, it may enter a
+ * partition that was attached while the statement waited. */
+static struct err *
+admit_moved(struct sql_exec *x, struct sql_leaf *l)
+{
+	const struct cl_catalog *c = x->env->catalog;
+
+	for (const struct cl_table *t = l->table; t && t->id != l->root->id;
+	     t = sql_part_parent(c, t))
+		if (sql_part_is_leaving(x->arena, c, t))
+			return admit(x, l);
+	return NULL;
+}
+
 struct err *
 sql_route_insert(struct sql_exec *x, const struct sql_change *ch,
     struct arena *a, struct sql_edit *e)
@@ -422,7 +436,7 @@ route_again(struct sql_exec *x, struct sql_leaf *from, const struct sql_edit *e,
 	if (e->upsert &&
 	    (failure ? err_is(failure, ERRCODE_CHECK_VIOLATION) : *to != from))
 		return upsert_moves(x->arena);
-	return failure || *to == from ? failure : admit(x, *to);
+	return failure || *to == from ? failure : admit_moved(x, *to);
 }
 
 /* A row that is changed through an inheritance parent stays in its table. */

@@ -445,6 +445,21 @@ def who_inserts_a_key_waits_for_who_gives_it_up():
 
 
 @claim
+def do_nothing_in_a_snapshot_fails_only_if_the_changed_row_still_conflicts():
+    watch = family("lck_seen")
+    for change, frees in ("u = 9", True), ("n = 9", False), ("id = 9", False):
+        run(watch, "delete from lck_seen", "insert into lck_seen values (1, 1, 0)")
+        a, b = connect(), alone()
+        run(a, "update lck_seen set " + change)
+        run(b, "begin isolation level repeatable read")
+        later = Later(b, "insert into lck_seen values (8, 1, 0) on conflict do nothing")
+        check(later.waits(), "did not wait:", change)
+        a.commit()
+        equal(isinstance(later.end(), errors.SerializationFailure), not frees, change)
+        run(b, "rollback")
+
+
+@claim
 def an_insert_that_does_nothing_keeps_nobody_waiting():
     table("lck_idle")
     a, b, c = connect(), connect(), alone("lock_timeout = '5s'")

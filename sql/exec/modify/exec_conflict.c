@@ -176,7 +176,7 @@ await_writers(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	struct str *keys = NEW_N(a, struct str, met.n);
 	const struct sql_unique *u;
 	struct sql_row *rows;
-	uint32_t n = 0;
+	uint32_t n = 0, kept = 0;
 	bool *found;
 
 	for (uint32_t i = 0; i < met.n; i++) {
@@ -203,8 +203,15 @@ await_writers(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 						 sql_table_has_computed(t) ||
 						 has_lost_value(u, a, es[i]))))
 			doubtful->es[doubtful->n++] = es[i];
+		if (found[i] && !by_key && x->src->repeatable &&
+		    (sql_table_has_computed(t) || !has_lost_value(u, a, es[i])))
+			keys[kept++] = keys[i];
 	}
-	return NULL;
+	/* A row that still conflicts must be as in the block's snapshot. */
+	req.rewrites = true;
+	req.lock = (struct sql_lock_req){.unrecorded = true};
+	return kept ? x->src->ops->get(x->src, a, &req, keys, kept, rows, found)
+		    : NULL;
 }
 
 /* A row is a conflict only once no open transaction has written it, because

@@ -114,14 +114,16 @@ add_waits_at_workers(struct waits *all, const struct gw_cycles *c)
 			    kind_at_worker(&list.items[i]));
 }
 
-/* A node would not find these cycles itself. */
+/* A node would not find these cycles itself. One wait is enough to end a cycle,
+ * so all gateways choose the oldest transaction's, and search again later. */
 static void
 end_waits_at_nodes(struct waits *all, const uint8_t *how)
 {
-	struct cl_waits_end m = {.n_ends = 0};
-	uint32_t cap = 0;
+	struct cl_wait_end chosen = {0};
+	struct cl_waits_end m = {.ends = &chosen, .n_ends = 1};
+	const struct cl_wait *oldest = NULL;
 
-	for (uint32_t i = 0; i < all->n && m.n_ends < CL_OBJECTS_MAX; i++) {
+	for (uint32_t i = 0; i < all->n; i++) {
 		const struct cl_wait *w = &all->items[i];
 		struct cl_wait_end end = {.pid = (uint32_t)w->waiter};
 
@@ -130,11 +132,12 @@ end_waits_at_nodes(struct waits *all, const uint8_t *how)
 			    (uint32_t)w->blocker, w->behind};
 		else if (how[i] != CL_PASS || w->kind != CL_WAIT_QUEUE)
 			continue;
-		m.ends =
-		    arena_more(all->arena, m.ends, m.n_ends, &cap, sizeof end);
-		m.ends[m.n_ends++] = end;
+		if (!oldest || w->age < oldest->age) {
+			oldest = w;
+			chosen = end;
+		}
 	}
-	if (m.n_ends && !mutate("nodes_keep_their_queues"))
+	if (oldest && !mutate("nodes_keep_their_queues"))
 		ask_nodes(all, CL_MSG_WAITS_END, &m, sizeof m);
 }
 

@@ -176,7 +176,7 @@ await_writers(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	struct str *keys = NEW_N(a, struct str, met.n);
 	const struct sql_unique *u;
 	struct sql_row *rows;
-	uint32_t n = 0, kept = 0;
+	uint32_t n = 0;
 	bool *found;
 
 	for (uint32_t i = 0; i < met.n; i++) {
@@ -203,15 +203,29 @@ await_writers(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 						 sql_table_has_computed(t) ||
 						 has_lost_value(u, a, es[i]))))
 			doubtful->es[doubtful->n++] = es[i];
-		if (found[i] && !by_key && x->src->repeatable &&
-		    (sql_table_has_computed(t) || !has_lost_value(u, a, es[i])))
-			keys[kept++] = keys[i];
 	}
-	/* A row that still conflicts must be as in the block's snapshot. */
-	req.rewrites = true;
-	req.lock = (struct sql_lock_req){.unrecorded = true};
-	return kept ? x->src->ops->get(x->src, a, &req, keys, kept, rows, found)
-		    : NULL;
+	return NULL;
+}
+
+/* A row that still conflicts must be as in the block's snapshot. */
+static struct err *
+check_unchanged(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct edit_list l)
+{
+	const struct sql_get_req req = {.table = t,
+	    .fresh = true,
+	    .anywhere = true,
+	    .rewrites = true,
+	    .lock.unrecorded = true};
+	struct str *keys = NEW_N(a, struct str, l.n);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; x->src->repeatable && i < l.n; i++)
+		if (l.es[i]->old)
+			keys[n++] = l.es[i]->key;
+	return n ? x->src->ops->get(x->src, a, &req, keys, n,
+		       NEW_N(a, struct sql_row, n), NEW_N(a, bool, n))
+		 : NULL;
 }
 
 /* A row is a conflict only once no open transaction has written it, because
@@ -237,6 +251,7 @@ confirm_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			awaited[i] = doubtful.es[i]->key;
 		TRY(look_up(
 		    x, t, a, doubtful.es, doubtful.n, &to_rely_on, &to_see));
+		TRY(check_unchanged(x, t, a, doubtful));
 		met.n = 0;
 		for (uint32_t i = 0; i < doubtful.n; i++)
 			if (doubtful.es[i]->old &&

@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 #include "expr/record/layout.h"
 #include "expr/record/record.h"
+#include "expr/record/stored.h"
 #include "expr/table.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/kv/early_rows.h"
@@ -200,6 +201,20 @@ count_fields_ev(const void *arg, struct arena *a, uint32_t type,
 		*x->exceeded |= !(*fields)[i].null;
 }
 
+/* Without layouts, a restart would read the same fields. A held table may be
+ * about to get them. */
+static bool
+may_have_layouts(struct gw_stmt *s, uint32_t table)
+{
+	const struct cl_catalog *now;
+	const struct cl_table *t;
+
+	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
+	now = gw_catalog_now(s->worker->catalog);
+	t = cl_catalog_table(now, table);
+	return (t && ex_table_has_layouts(t)) || cl_find(now, CL_HOLD, table);
+}
+
 /* A row that is newer than the statement can have a value in a field that its
  * type has gained since. The statement could lose that value, as in a routine's
  * variable, or show it in the wrong place. */
@@ -210,7 +225,9 @@ check_fields(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 	const struct sql_read *what = in->what;
 	bool exceeded = false;
 
-	if (in->own || (what->in_snapshot && !what->rewrites && !in->locked))
+	/* A schema change reads rows by their former definition. */
+	if (!src->stmt->needs || in->own ||
+	    (what->in_snapshot && !what->rewrites && !in->locked))
 		return NULL;
 	for (uint32_t i = 0; i < what->n_columns; i++) {
 		struct val v = vals[i];
@@ -221,8 +238,8 @@ check_fields(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 				src->stmt->catalog, &exceeded},
 			    &v));
 	}
-	return exceeded && gw_has_level(src->stmt, CL_FEATURE_STORED_LAYOUTS) &&
-		       !mutate("later_field_unnoticed")
+	return exceeded && !mutate("later_field_unnoticed") &&
+		       may_have_layouts(src->stmt, what->table->id)
 		   ? outgrown(src, a)
 		   : NULL;
 }

@@ -17,7 +17,7 @@
 byte catalog, at_leader, at_deleter;
 bool parent = true, new_child, locked;
 
-#ifdef PARENT
+#if PARENT
 bool announced, prepared, leased, lease_ended;
 
 active proctype replace_parent()
@@ -62,7 +62,7 @@ active proctype replace()
 #ifndef UNANNOUNCED
 	at_leader >= HELD;
 #endif
-#ifdef LOAD
+#if LOAD
 #ifndef REMOVALS_UNAWAITED
 	!locked;
 #endif

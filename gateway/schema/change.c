@@ -92,7 +92,7 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 	bool only_temp = cl_ddl_only_temp(ch->ddl), again = false, staged;
 	bool reserved, excluded, announced;
 	struct cl_propose m = {.placement = 0};
-	struct gw_claims claims = {0};
+	struct gw_claims claims = {.dropped = map_new(ch->own)};
 	struct gw_fenced_drops drops;
 	struct cl_blocker blocker;
 	struct err *e;

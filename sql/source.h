@@ -102,6 +102,8 @@ struct sql_lock_req {
 	bool always; /* the lock is also wanted outside of transaction blocks */
 	bool relies; /* likewise, and the rows must be unchanged at COMMIT */
 	bool stays;  /* the rows must still exist at COMMIT */
+	/* With NOWAIT: a table lock is waited for, and only rows fail. */
+	bool awaits_table;
 	/* With `stays`: a row counts even if the snapshot lacks it. */
 	bool admits_newer;
 	/* The snapshot should precede a wait for one of several keys. */

@@ -387,7 +387,7 @@ passes_table_lock(
 	bool waited = (b->lock.mode & CL_LOCK_MODE_MASK) == CL_LOCK_SKIP;
 
 	if (!g->locks || g->what->lock.wait != SQL_ROW_NOWAIT ||
-	    !g->what->lock.relies)
+	    !g->what->lock.awaits_table)
 		return false;
 	g->awaits_table = in->reason == CL_REFUSE_LOCKED &&
 			  (waited || in->unsettled == CL_ROWS_AFTER_BARRIER);

@@ -39,6 +39,7 @@
 #include "gateway/txn/truncated.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/compatibility.h"
 #include "sql/plan/plan_tid.h"
 
 /* A scan with a limit up to GUESS_LIMIT_MAX first assumes that the transaction
@@ -309,7 +310,8 @@ is_weakly_locked(const struct getting *g, const struct gw_row_change *c)
 	return locks && g->what->lock.relies && c->cond == GW_IF_STAMP &&
 	       g->what->lock.strength == SQL_ROW_UPDATE &&
 	       gw_rowlocks_granted(locks, g->what->table->id, c->key) ==
-		   SQL_ROW_NO_KEY_UPDATE;
+		   SQL_ROW_NO_KEY_UPDATE &&
+	       !sql_written_for(g->arena, g->os->env, SQL_RELEASE_11);
 }
 
 static struct err *

@@ -283,6 +283,20 @@ def vacuum_full_skips_what_it_would_wait_for():
 
 
 @claim
+def row_locks_of_an_older_program_meet_no_new_wait():
+    owner, user = fresh(), Session()
+    nowait = "select id from other for update nowait"
+    owner.cur.execute("begin; lock other in exclusive mode")
+    equal((user.run(BEGIN_11 + nowait), user.run("rollback")), ("55P03", None))
+    result = user.blocked(nowait, by=owner)
+    equal((owner.run("commit"), result.result()), (None, [(1,)]))
+    owner.cur.execute("begin; select from other for key share")
+    for begin, answer in (BEGIN_11, [(1,)]), ("begin;", "55P03"):
+        equal((user.run(begin + "update other set v = 1 where id = 1;" + nowait),
+               user.run("rollback")), (answer, None), begin)
+
+
+@claim
 def cluster_waits_for_a_maintenance_lock():
     owner, holder = fresh(), Session("begin; lock t in share update exclusive mode")
     result = owner.blocked("cluster t using t_v", by=holder)

@@ -11,6 +11,7 @@
  * since, between two FETCHes, is passed over, as in PostgreSQL. */
 #include <stdlib.h>
 
+#include "sql/bind/compatibility.h"
 #include "sql/constraint/lock_order.h"
 #include "sql/exec/build.h"
 #include "sql/exec/modify/modify.h"
@@ -386,6 +387,9 @@ lock_rel(struct sql_exec *x, const struct sql_rel *r)
 		.in_snapshot = true,
 		.lock.strength = r->lock,
 		.lock.wait = r->lock_wait,
+		.lock.awaits_table =
+		    r->lock_wait == SQL_ROW_NOWAIT &&
+		    !sql_written_for(x->arena, x->env, SQL_RELEASE_11),
 		.lock.relies = true}};
 }
 

@@ -1,23 +1,22 @@
 #include "gateway/txn/overlay_source.h"
+#include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "cluster/skip.h"
 #include "expr/inverted/terms.h"
-#include "gateway/kv/assumed_draw.h"
-#include "gateway/kv/exchange.h"
-#include "gateway/kv/source_large.h"
-#include "gateway/kv/xmin.h"
-
-#include "base/map.h"
 #include "expr/pushdown/program.h"
+#include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/change_row.h"
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/early_rows.h"
+#include "gateway/kv/exchange.h"
 #include "gateway/kv/key_share.h"
 #include "gateway/kv/retained.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/source_large.h"
 #include "gateway/kv/source_network.h"
+#include "gateway/kv/xmin.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
@@ -432,8 +431,7 @@ overlay_get(struct sql_source *s, struct arena *a,
 			    os, a, &what->read, c, &rows[i], &found[i]));
 			if (!found[i] || !is_weakly_locked(&g, c))
 				continue;
-			if (!g.weak)
-				g.weak = NEW_N(a, size_t, n);
+			g.weak = g.weak ? g.weak : NEW_N(a, size_t, n);
 			g.weak[g.n_weak++] = i;
 			continue;
 		}

@@ -286,7 +286,7 @@ def vacuum_full_skips_what_it_would_wait_for():
 def row_locks_of_an_older_program_meet_no_new_wait():
     owner, user = fresh(), Session()
     nowait = "select id from other for update nowait"
-    owner.cur.execute("begin; lock other in exclusive mode")
+    owner.cur.execute("begin; alter table other alter v set not null")
     equal((user.run(BEGIN_11 + nowait), user.run("rollback")), ("55P03", None))
     result = user.blocked(nowait, by=owner)
     equal((owner.run("commit"), result.result()), (None, [(1,)]))

@@ -1,4 +1,4 @@
-/* The inside of the overlay's table source: overlay_source.c (reads),
+/* The inside of the overlay's table source: overlay_read.h (reads),
  * overlay_write.c (writes, and the COMMIT of a statement by itself). */
 #ifndef GATEWAY_TXN_OVERLAY_INT_H
 #define GATEWAY_TXN_OVERLAY_INT_H

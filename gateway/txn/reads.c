@@ -242,7 +242,7 @@ gw_reads_values(struct gw_reads *r, struct arena *a,
 	TRY(remember(r, a, what->table, key, stamp, &row));
 	if (!row)
 		return NULL;
-	row->exact |= !vals || what->table->open;
+	row->exact |= !vals;
 	for (uint32_t i = 0; !row->exact && i < what->n_columns; i++) {
 		uint32_t id = what->columns[i];
 
@@ -313,7 +313,7 @@ gw_reads_range(struct gw_reads *r, const struct sql_scan_req *what)
 	x->reverse = what->reverse;
 	x->of_newest = !what->in_snapshot;
 	x->exact = x->of_newest || what->rewrites || what->terms ||
-		   gw_wants_stored(&what->read) || what->table->open ||
+		   gw_wants_stored(&what->read) ||
 		   what->table->series.window_us;
 	if (what->n_columns)
 		x->columns = arena_dup(r->arena, what->columns,

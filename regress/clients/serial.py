@@ -660,6 +660,24 @@ def a_change_of_a_column_that_was_read_still_conflicts():
 
 
 @claim
+def a_read_of_an_open_table_conflicts_only_with_its_columns():
+    if os.environ.get("CLIENTS_ORACLE"):
+        return
+    other = family()
+    for find in "id = 7", "id between 6 and 8":
+        for change, passes in (("n = n + 1", True), ("mail = 'new'", False),
+                               ("mail = null", False), ("mail = 7", False)):
+            run(other, """drop table if exists ser_open;
+                create table ser_open (primary key (id));
+                insert into ser_open (id, mail, n) values (7, '7', 0)""")
+            c = connect()
+            run(c, "select mail from ser_open where " + find)
+            run(other, f"update ser_open set {change} where id = 7")
+            equal(commits(c, CHILD), passes, (find, change))
+            c.close()
+
+
+@claim
 def rows_that_exchange_their_places_in_an_index_conflict():
     family()
     a, b = connect(), connect()

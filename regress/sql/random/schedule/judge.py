@@ -1,14 +1,18 @@
 """Searches for replays on PostgreSQL that explain a history; see README.md."""
 import heapq
 import itertools
+import re
 from collections import namedtuple
 
+from migration.kinds import failure
+
 from .findings import Finding, of_claim, of_mismatch
-from .model import PROBE, sees_locks
+from .model import PROBE, is_ddl, sees_locks
 from .reads import is_change
 from .replay import OWN_DEADLOCK, Plan, Replay, claims
 
 SERIAL_ORDERS = 120
+QUERY = re.compile(r"\b(select|insert|update|delete|merge|copy)\b")
 # A search ends after so many replays, and follows no plan that `depth` successive
 # variations have not improved.
 Effort = namedtuple("Effort", "replays depth")
@@ -105,12 +109,24 @@ class Verdict:
 
     def runs_serially(self, blocks):
         self.oracle.prepare(self.schedule)
-        for event in itertools.chain(*blocks):
-            got = self.oracle.run(0, event.sql)
-            if (got.tags, got.rows) != (event.answer.tags, event.answer.rows):
-                self.oracle.abandon([])
-                return False
+        if not all(map(self.runs_alone, blocks)):
+            self.oracle.abandon([])
+            return False
         return sorted(self.oracle.state()) == sorted(self.history.state)
+
+    def runs_alone(self, block):
+        """As in PostgreSQL, an undone INSERT does not rely on the key's absence."""
+        failed = False
+        for event in block:
+            failed &= not event.sql.startswith("rollback to")
+            if failed:
+                continue
+            got = self.oracle.run(0, event.sql)
+            failed = failure(got) == "23505"
+            if not failed and (got.tags, got.rows) != (event.answer.tags,
+                                                       event.answer.rows):
+                return False
+        return not failed
 
 
 def progress(replay):
@@ -120,6 +136,14 @@ def progress(replay):
 
 def moved(plan, starts):
     return plan._replace(starts=frozenset({**dict(plan.starts), **starts}.items()))
+
+
+def later_snapshot(plan, block):
+    """On PostgreSQL, a schema change takes the transaction's snapshot too."""
+    query = next((e for e in block if QUERY.search(e.sql) and not is_ddl(e.sql)), None)
+    earlier = [e for e in block if query and e.tick < query.tick]
+    if any(is_ddl(e.sql) for e in earlier):
+        yield moved(plan, {e.tick: query.tick for e in earlier})
 
 
 def variations(replay):
@@ -137,6 +161,8 @@ def variations(replay):
             for at in reversed(range(len(earlier))):
                 if earlier[at].block is earlier[-1].block:
                     yield moved(plan, {e.tick: start for e in earlier[at:]})
+                    if is_ddl(earlier[at].sql) and earlier[at].block[0] != earlier[at]:
+                        yield moved(plan, {earlier[at].tick: start})
     for event in sorted(replay.rivals, key=lambda e: e.tick):
         if event.tick not in plan.first:
             yield plan._replace(first=(event.tick, *plan.first))
@@ -144,5 +170,7 @@ def variations(replay):
         for start in range(event.ended, replay.start_of(event), -1):
             if events[start].session != PROBE:
                 yield moved(plan, {event.tick: start})
+    if mismatch and mismatch.event and mismatch.event.level != "read committed":
+        yield from later_snapshot(plan, mismatch.event.block)
     if mismatch and any(" for update" in e.sql and e.session != PROBE for e in events):
         yield plan._replace(weak=True)

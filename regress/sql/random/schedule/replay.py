@@ -21,6 +21,7 @@ from .stepper import LATE, SOON, Stepper
 CONFLICTS = ("40001", "40P01", "55P03", "72000")
 DEFERRED = "set constraints all immediate"
 OWN_DEADLOCK = "a deadlock that only PostgreSQL has"
+REWRITE = re.compile(r"alter table .*( type |random\(\))")
 ORDER = re.compile(r"order by (\w+(?: desc)?)")
 
 # `starts` has pairs of an event's tick and the later tick at which it is sent instead.
@@ -147,7 +148,18 @@ class Replay:
             self.undefined = OWN_DEADLOCK
         elif event in self.passes and "key share skip locked" in event.sql:
             self.undefined = "a row that PostgreSQL awaits despite SKIP LOCKED"
+        elif got.error and "moved to another partition" in got.error[1]:
+            self.undefined = "a row that PostgreSQL cannot follow to its new partition"
+        elif failure(got) == "23503" and not event.error and self.misses_rewrite(event):
+            self.undefined = "a parent that a rewrite hides from PostgreSQL's snapshot"
         self.stop(event, got)
+
+    def misses_rewrite(self, event):
+        """Whether another transaction has rewritten a table during the event's."""
+        return event.level != "read committed" and any(
+            REWRITE.search(e.sql) and e.block is not event.block
+            and event.block[0].tick < e.block[-1].ended <= event.ended
+            for e in self.history.events if e.session != PROBE)
 
     def stop(self, event, theirs):
         self.mismatch = Mismatch(self.tick, event, theirs)

@@ -104,7 +104,8 @@ struct sql_lock_req {
 	bool stays;  /* the rows must still exist at COMMIT */
 	/* With NOWAIT: a table lock is waited for, and only rows fail. */
 	bool awaits_table;
-	/* With `stays`: a row counts even if the snapshot lacks it. */
+	/* With `stays` or no lock: a row counts even if the snapshot lacks it.
+	 */
 	bool admits_newer;
 	/* The snapshot should precede a wait for one of several keys. */
 	bool early_snapshot;
@@ -337,8 +338,8 @@ struct sql_source_ops {
 	 * been written since. */
 	void (*unlock_since)(struct sql_source *s, struct sql_lock_mark mark);
 	/* Takes the locks of n > 0 writes that later calls will carry out.
-	 * `busy` is as in sql_lock_req. Clears *all if a write yields. May be
-	 * NULL. */
+	 * `busy` is as in sql_lock_req. Clears *all if a write yields. A write
+	 * whose key is taken gets SQL_WRITE_EXISTS. May be NULL. */
 	struct err *(*lock_writes)(struct sql_source *s, struct arena *a,
 	    struct sql_write *w, size_t n, bool *busy, bool *all);
 	struct err *(*scan_open)(struct sql_source *s, struct arena *a,

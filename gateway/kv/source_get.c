@@ -849,6 +849,24 @@ give_up_if_changed(struct get *g)
 	return NULL;
 }
 
+/* Follows a refusal of SQL_ROW_AWAIT. ROLLBACK TO may have undone the awaited
+ * write, and left an earlier lock. */
+static struct err *
+give_up_if_unwritten(struct get *g)
+{
+	struct sql_source *src = &g->src->base;
+	struct sql_get_req plain = *g->what;
+	bool none = gw_writers_none(src, g->arena, g->what, *g->keys);
+
+	gw_stmt_progress(g->src->stmt);
+	if (!none)
+		return NULL;
+	plain.lock = (struct sql_lock_req){0};
+	g->left = 0;
+	return gw_source_get(
+	    src, g->arena, &plain, g->keys, 1, g->rows, g->found);
+}
+
 static struct err *
 get_all(struct get *g)
 {
@@ -868,6 +886,9 @@ get_all(struct get *g)
 		arena_free(round);
 		if (!e && g->left && g->blocked_us && needs_same_row(g))
 			e = give_up_if_changed(g);
+		if (!e && g->left && g->blocked_us &&
+		    g->what->lock.wait == SQL_ROW_AWAIT && !g->wants->paused)
+			e = give_up_if_unwritten(g);
 		if (!e && g->left)
 			e = get_pause(g);
 	}
@@ -1065,7 +1086,8 @@ must_compare(const struct get *g)
 {
 	const struct gw_snapshot *snap = g->src->stmt->snapshot;
 
-	if (!snap || !snap->lasting || mutate("later_writer_wins"))
+	if (!snap || !snap->lasting || mutate("later_writer_wins") ||
+	    (g->what->lock.admits_newer && !g->what->lock.strength))
 		return false;
 	/* All entries of a later index are newer than the snapshot. */
 	if (g->what->table->index &&

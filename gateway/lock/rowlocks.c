@@ -672,15 +672,23 @@ gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint)
 		l->prefixes[i].state = GW_PREFIX_UNKNOWN;
 	gw_rowlocks_forget_tables(l, savepoint);
 	gw_objects_rollback(l->objects, savepoint);
-	if (l->asked < savepoint)
+	if (l->asked < savepoint && !l->write_awaited)
 		return;
+	l->write_awaited = false;
 	forget_rows(l, savepoint);
 	if (l->further)
 		cl_key_set_rollback(l->further, savepoint);
-	l->asked = savepoint - 1;
+	if (l->asked >= savepoint)
+		l->asked = savepoint - 1;
 	/* What is asked for from now on is none of that. */
 	l->savepoint++;
 	(void)unlock(l, &since);
+}
+
+void
+gw_rowlocks_note_waiter(struct gw_rowlocks *l)
+{
+	l->write_awaited = true;
 }
 
 /* ---- statements outside of blocks ---- */

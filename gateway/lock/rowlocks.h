@@ -28,6 +28,9 @@ uint32_t gw_rowlocks_savepoint_now(const struct gw_rowlocks *l);
 /* Gives up what was locked since that savepoint. In a fiber: waits until the
  * reachable nodes have confirmed that. */
 void gw_rowlocks_back(struct gw_rowlocks *l, uint32_t savepoint);
+/* Another session has learned of a write, and waits for it. So the next call of
+ * that function notifies the nodes even if it releases no lock. */
+void gw_rowlocks_note_waiter(struct gw_rowlocks *l);
 
 /* What is locked next is of no savepoint, until this is called again with what
  * it has returned. */

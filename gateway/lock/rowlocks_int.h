@@ -54,7 +54,8 @@ struct gw_rowlocks {
 	uint32_t n_unlocked, cap_unlocked, n_noted;
 	struct list link; /* gw_worker.unlocked_writers, if `listed` */
 	bool listed;
-	bool has_reported; /* a write to all nodes */
+	bool has_reported;  /* a write to all nodes */
+	bool write_awaited; /* see gw_rowlocks_note_waiter */
 	struct gw_known_prefix prefixes[GW_PREFIXES];
 	uint32_t n_prefixes; /* ever noted */
 };

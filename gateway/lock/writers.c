@@ -1,8 +1,11 @@
 #include "gateway/lock/writers.h"
 
 #include "base/mutate.h"
+#include "cluster/feature.h"
 #include "gateway/kv/source_int.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/relay/relay.h"
+#include "sql/bind/compatibility.h"
 
 /* So many keys of any length fit into a letter. */
 #define ASKED_MAX (CL_RELAY_BODY_MAX / CL_KEY_MAX / 2)
@@ -97,6 +100,16 @@ ask_holders(const struct awaiting *w, struct doubt *ds, uint32_t n)
 	return answered;
 }
 
+bool
+gw_writers_none(struct sql_source *s, struct arena *a,
+    const struct sql_get_req *what, struct str key)
+{
+	const struct awaiting w = {s, a, what, &key, NULL, NULL};
+	struct doubt d = {0};
+
+	return ask_holders(&w, &d, 1) && d.state == ONLY_LOCKED;
+}
+
 /* Reads rows whose holders had not written them when they answered. */
 static struct err *
 read_locked(const struct awaiting *w, const struct doubt *ds, uint32_t n)
@@ -189,4 +202,73 @@ gw_writers_await(struct sql_source *s, struct arena *a,
 			at = read = awaited->at + 1;
 	}
 	return NULL;
+}
+
+/* ---- duplicates ---- */
+
+static const struct cl_table *
+table_of_owners(const struct gw_duplicates *d)
+{
+	return cl_catalog_table(d->env->catalog, d->table->index->table);
+}
+
+bool
+gw_duplicates_have_owners(const struct gw_duplicates *d)
+{
+	const struct gw_stmt *s = gw_source_of(d->src)->stmt;
+
+	return d->table->index && (s->locks || s->alone) &&
+	       !cl_id_is_temp(d->table->id) && table_of_owners(d) &&
+	       gw_has_level(s, CL_FEATURE_ROW_HOLDERS) &&
+	       !sql_written_for(d->arena, d->env, SQL_RELEASE_11) &&
+	       !mutate("owner_not_awaited");
+}
+
+static struct err *
+get_unwritten(const struct gw_duplicates *d, struct sql_get_req what,
+    const struct str *keys, size_t n, struct sql_row *rows, bool *found)
+{
+	what.lock = against_writers(SQL_ROW_WRITERS);
+	what.lock.busy = d->busy;
+	return d->src->ops->get(d->src, d->arena, &what, keys, n, rows, found);
+}
+
+struct err *
+gw_duplicates_await_owners(
+    const struct gw_duplicates *d, const struct str *owners, size_t n)
+{
+	return get_unwritten(d,
+	    (struct sql_get_req){.table = table_of_owners(d)}, owners, n,
+	    NEW_N(d->arena, struct sql_row, n), NEW_N(d->arena, bool, n));
+}
+
+/* An owner that keeps its entry through one wait is not awaited again, so that
+ * later writers cannot starve the statement. */
+struct err *
+gw_duplicates_find(const struct gw_duplicates *d, const struct str *keys,
+    size_t n, struct sql_row *rows, bool *found)
+{
+	const struct gw_stmt *s = gw_source_of(d->src)->stmt;
+	const uint32_t column = d->table->n_columns; /* of the owner's key */
+	const struct sql_get_req what = {.table = d->table,
+	    .columns = &column,
+	    .n_columns = gw_duplicates_have_owners(d)};
+	struct str *awaited = NEW_N(d->arena, struct str, n);
+	struct str *owners = NEW_N(d->arena, struct str, n);
+
+	for (;;) {
+		size_t k = 0;
+
+		TRY(get_unwritten(d, what, keys, n, rows, found));
+		for (size_t i = 0; what.n_columns && i < n; i++)
+			if (found[i] &&
+			    !str_eq(rows[i].vals->u.s, awaited[i]) &&
+			    gw_rowlocks_granted(s->locks,
+				d->table->index->table,
+				rows[i].vals->u.s) < SQL_ROW_SHARE)
+				owners[k++] = awaited[i] = rows[i].vals->u.s;
+		if (!k)
+			return NULL;
+		TRY(gw_duplicates_await_owners(d, owners, k));
+	}
 }

@@ -15,5 +15,30 @@
 struct err *gw_writers_await(struct sql_source *s, struct arena *a,
     const struct sql_get_req *what, const struct str *keys, size_t n,
     struct sql_row *rows, bool *found);
+/* Asks the gateways whether the key's holder has only locked it by now. */
+bool gw_writers_none(struct sql_source *s, struct arena *a,
+    const struct sql_get_req *what, struct str key);
+
+struct sql_env;
+/* An inquiry into keys of one table that a write has found taken. */
+struct gw_duplicates {
+	struct sql_source *src;
+	struct arena *arena;
+	const struct sql_env *env;
+	const struct cl_table *table;
+	bool *busy; /* as in sql_lock_req */
+};
+/* Whether the table has the entries of an index, and a conflict with one of
+ * them must wait for the writer of its row, the *owner*. Release 0.5.0 reports
+ * the conflict at once. */
+bool gw_duplicates_have_owners(const struct gw_duplicates *d);
+/* Waits for the writers of n > 0 owners. */
+struct err *gw_duplicates_await_owners(
+    const struct gw_duplicates *d, const struct str *owners, size_t n);
+/* Waits for the writers of the keys, and of their owners. Those keys that it
+ * then finds are duplicates. It takes no lock, and the caller must not wait
+ * with a lock on such an entry, which the writer needs to free it. */
+struct err *gw_duplicates_find(const struct gw_duplicates *d,
+    const struct str *keys, size_t n, struct sql_row *rows, bool *found);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "base/tls.h"
 #include "base/utf8.h"
 #include "cluster/roles.h"
@@ -453,31 +454,47 @@ gw_activity_serve_sequence(struct gw_services *v,
 		buf_u8(answer, 1);
 }
 
-/* The write buffer outlasts the commit, and goes together with the locks. */
+/* The write buffer outlasts the commit, and goes together with the locks. A
+ * failed block can commit nothing that it wrote after its last savepoint. */
+static bool
+has_written(const struct gw_session *s, uint32_t table, struct str key)
+{
+	const struct gw_overlay *o = s->overlay;
+
+	if (s->txn == GW_TXN_FAILED && s->n_savepoints)
+		return gw_overlay_find(
+		    LIST_ENTRY(s->savepoints.prev, struct gw_savepoint, link)
+			->mark.view,
+		    table, key);
+	if (!o && s->nesting.own_source)
+		o = gw_overlay_source_buffer(s->nesting.own_source);
+	return o && gw_overlay_get(o, table, key);
+}
+
 static void
 add_holder(struct arena *a, const struct gw_session *s,
     const struct cl_row_holders_get *m, struct cl_row_holders *out,
     uint32_t *cap)
 {
-	const struct gw_rowlocks *locks = s->locks ? s->locks : s->ops.locks;
-	const struct gw_overlay *o = s->overlay;
+	struct gw_rowlocks *locks = s->locks ? s->locks : s->ops.locks;
 
 	if (!locks || !gw_rowlocks_in_table(locks, m->table))
 		return;
-	if (!o && s->nesting.own_source)
-		o = gw_overlay_source_buffer(s->nesting.own_source);
 	for (uint32_t i = 0; i < m->n_keys && out->n_holders < CL_BATCH_MAX;
 	     i++) {
 		struct str key = m->keys[i].key;
+		bool written;
 
 		if (gw_rowlocks_granted(locks, m->table, key) <
 		    SQL_ROW_NO_KEY_UPDATE)
 			continue;
+		written = has_written(s, m->table, key);
+		if (written && !mutate("undone_write_awaited"))
+			gw_rowlocks_note_waiter(locks);
 		out->holders = arena_more(
 		    a, out->holders, out->n_holders, cap, sizeof *out->holders);
 		out->holders[out->n_holders++] =
-		    (struct cl_row_holder){i, gw_rowlocks_age(locks),
-			o && gw_overlay_get(o, m->table, key)};
+		    (struct cl_row_holder){i, gw_rowlocks_age(locks), written};
 	}
 }
 

@@ -155,7 +155,7 @@ struct want {
 	enum sql_row_lock lock;
 	cl_stamp stamp; /* that the row was read with; 0: none */
 	bool absent;    /* the key was read without a lock, and had no row */
-	bool yields;    /* a row that has appeared there must not be locked */
+	bool yields;    /* a row that is there must not be locked */
 };
 
 struct wanting {
@@ -199,8 +199,11 @@ want_write(struct wanting *w, const struct sql_write *x)
 	if (!touched) {
 		want.stamp = x->stamp;
 		want.absent = x->kind == SQL_INSERT && x->looked;
-		want.yields = want.absent && x->yields &&
-			      gw_has_level(w->stmt, CL_FEATURE_PREDICTED_KEYS);
+		/* The writer of a taken entry's row may need that entry. */
+		want.yields =
+		    (want.absent ? x->yields
+				 : x->kind == SQL_INSERT && x->table->index) &&
+		    gw_has_level(w->stmt, CL_FEATURE_PREDICTED_KEYS);
 	}
 	add_want(w, want);
 }

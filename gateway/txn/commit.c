@@ -8,6 +8,7 @@
 #include "gateway/kv/source.h"
 #include "gateway/kv/xmin.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/writers.h"
 #include "gateway/txn/capture.h"
 #include "gateway/txn/chunking.h"
 #include "gateway/txn/entry_writes.h"
@@ -574,22 +575,13 @@ taken(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
 	return first ? first : named;
 }
 
-/* Returns NULL if the commit has only lost a race. */
-static struct err *
-violation(struct gw_stmt *s, struct arena *a, const struct gw_commit *commit,
-    const struct cl_proposed *answer)
-{
-	const struct gw_row_change *c = taken(s, a, commit, answer);
-
-	return c ? duplicate(a, commit->env, c)
-		 : gw_exclusion_violation(a, commit);
-}
-
 static struct err *
 end_false(struct gw_stmt *s, struct arena *a, struct gw_commit *commit,
     const struct cl_proposed *answer)
 {
-	struct err *e = violation(s, a, commit, answer);
+	const struct gw_row_change *c = taken(s, a, commit, answer);
+	struct err *e = c ? duplicate(a, commit->env, c)
+			  : gw_exclusion_violation(a, commit);
 
 	if (e)
 		return err_hint(e, NOTHING_HINT);
@@ -906,11 +898,37 @@ gw_commit_run(
 	UNREACHABLE();
 }
 
+/* The row that has a taken value may have an open writer, which can yet free
+ * it. The commit is then repeated. A statement that needs an order waits only
+ * after it has lost the race, and so with row locks. */
+static struct err *
+confirm_violation(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
+    const struct cl_proposed *answer, bool *lost)
+{
+	const struct gw_row_change *dup = taken(s, a, c, answer);
+	struct gw_duplicates d = {gw_source_new(a, s), a, c->env,
+	    dup ? dup->table->t : NULL, c->never_waits ? lost : NULL};
+	bool found = true;
+	struct err *e = NULL;
+
+	if (!dup) {
+		e = gw_exclusion_violation(a, c);
+		*lost = !e && !c->moved;
+		return e;
+	}
+	if (gw_duplicates_have_owners(&d))
+		e = gw_duplicates_find(
+		    &d, &dup->key, 1, &(struct sql_row){0}, &found);
+	if (e)
+		return *lost ? NULL : e;
+	c->moved = !found;
+	return found ? duplicate(a, c->env, dup) : NULL;
+}
+
 struct err *
 gw_commit_statement(
     struct gw_stmt *s, struct arena *a, struct gw_commit *c, bool *lost)
 {
-	struct err *e;
 	uint64_t routed = gw_catalog_version(s->worker->catalog);
 	struct gw_transact t;
 
@@ -931,7 +949,5 @@ gw_commit_statement(
 		return gw_reads_changed(a); /* it is bound again */
 	if (t.outcome != GW_END_FALSE)
 		return err_copy(a, t.err);
-	e = violation(s, a, c, t.answer);
-	*lost = !e;
-	return e;
+	return confirm_violation(s, a, c, t.answer, lost);
 }

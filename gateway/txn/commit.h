@@ -37,8 +37,9 @@ struct gw_commit {
 	struct cl_cond unchanged;
 	struct gw_reads *read_set; /* however it is validated; or NULL */
 	/* Set by a run without an error that applied nothing, because a table
-	 * has moved to other groups, a row has other chunks, or the reads need
-	 * another validation. The caller must rebuild the parts. */
+	 * has moved to other groups, a row has other chunks, a taken value has
+	 * been freed, or the reads need another validation. The caller must
+	 * rebuild the parts. */
 	bool moved;
 	uint32_t entry_tables; /* `view` has the rows of those born before */
 	uint64_t sent_seq; /* gw_commit_share leaves out the changes up to it */

@@ -5,6 +5,7 @@
 #include "expr/exclusion/search.h"
 #include "gateway/kv/conflicts.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/writers.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/large.h"
 #include "gateway/txn/overlay_int.h"
@@ -118,6 +119,20 @@ gw_exclusion_get(struct gw_overlay_source *os, struct arena *a,
 		.rows = rows, .found = found});
 }
 
+/* A conflict counts once no other transaction has written the entry's owner.
+ * Waits for that, unless it is the one in *awaited. Sets *again if the caller
+ * has to look for conflicts once more. */
+static struct err *
+await_owner(const struct gw_duplicates *d, struct str entry,
+    struct str *awaited, bool *again)
+{
+	struct str owner = ex_conflict_owner(d->arena, entry);
+
+	*again = !str_eq(owner, *awaited) && gw_duplicates_have_owners(d);
+	*awaited = owner;
+	return *again ? gw_duplicates_await_owners(d, &owner, 1) : NULL;
+}
+
 /* ---- writes ---- */
 
 struct checking {
@@ -204,6 +219,28 @@ check_all(struct checking *x, bool ask)
 	return NULL;
 }
 
+static struct err *
+check_lasting(struct checking *x, bool ask)
+{
+	struct gw_duplicates d = {
+	    .src = x->os->cluster, .arena = x->arena, .env = x->os->env};
+	struct str awaited = STR_NONE;
+	const size_t n = x->end;
+
+	for (bool again = true; again;) {
+		x->end = n;
+		x->conflict = STR_NONE;
+		TRY(check_all(x, ask));
+		if (x->end == n)
+			break;
+		d.table = x->w[x->end].table;
+		if (gw_overlay_get(x->os->overlay, d.table->id, x->conflict))
+			break;
+		TRY(await_owner(&d, x->conflict, &awaited, &again));
+	}
+	return NULL;
+}
+
 struct err *
 gw_exclusion_check(struct gw_overlay_source *os, struct arena *a,
     struct sql_write *w, size_t n, bool ask)
@@ -220,7 +257,7 @@ gw_exclusion_check(struct gw_overlay_source *os, struct arena *a,
 	if (!any)
 		return NULL;
 	x.arena = arena_new(a, "exclusion");
-	e = check_all(&x, ask);
+	e = check_lasting(&x, ask);
 	if (!e && x.end < n) {
 		x.conflict = arena_str(a, x.conflict);
 		w[x.end].conflict =
@@ -347,23 +384,42 @@ diagnose(struct arena *a, const struct gw_commit *commit, struct diagnosis *d)
 	return NULL;
 }
 
+static struct err *
+diagnose_all(struct arena *a, const struct gw_commit *c, struct diagnosis *d)
+{
+	d->rank = 0;
+	d->first = NULL;
+	while (d->rank < gw_overlay_size(c->rows)) {
+		d->n = 0;
+		gw_overlay_walk(c->rows, d->rank, SIZE_MAX, collect_ev, d);
+		if (d->n)
+			TRY(diagnose(a, c, d));
+	}
+	return NULL;
+}
+
 struct err *
-gw_exclusion_violation(struct arena *a, const struct gw_commit *c)
+gw_exclusion_violation(struct arena *a, struct gw_commit *c)
 {
 	static const struct gw_overlay_rules rules = {.applied = GW_AT_ITS_END};
 	size_t size = gw_overlay_size(c->rows);
 	struct diagnosis d = {
 	    .most = size < DIAGNOSE_KEYS ? size : DIAGNOSE_KEYS};
+	struct gw_duplicates taken = {
+	    .src = gw_source_new(a, c->stmt), .arena = a, .env = c->env};
 	const struct gw_overlay_table *t;
+	struct str awaited = STR_NONE;
 	struct sql_env env = *c->env;
 
 	d.changes = NEW_N(a, const struct gw_row_change *, d.most + 1);
 	d.keys = NEW_N(a, struct str, d.most + 1);
-	while (d.rank < size) {
-		d.n = 0;
-		gw_overlay_walk(c->rows, d.rank, SIZE_MAX, collect_ev, &d);
-		if (d.n)
-			TRY(diagnose(a, c, &d));
+	for (bool again = true; again;) {
+		TRY(diagnose_all(a, c, &d));
+		c->moved = !d.first && awaited.len;
+		if (!d.first || !c->stmt->alone)
+			break;
+		taken.table = d.first->table->t;
+		TRY(await_owner(&taken, d.conflict, &awaited, &again));
 	}
 	/* The entry may conflict with a newer version of a replaced row. */
 	if (!d.first || !gw_rows_unchanged(c->stmt, a, c->rows))

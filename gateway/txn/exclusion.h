@@ -33,7 +33,8 @@ struct err *gw_exclusion_outdated(struct gw_overlay_source *os, struct arena *a,
 void gw_exclusion_conditions(
     struct arena *a, struct gw_overlay_view v, struct gw_commit_part *p);
 /* After a precondition failure: returns 23P01 if an entry conflicts and a retry
- * would not help, the error of a wait, or else NULL. */
-struct err *gw_exclusion_violation(struct arena *a, const struct gw_commit *c);
+ * would not help, the error of a wait, or else NULL. Sets c->moved if a
+ * conflict has ended during a wait. */
+struct err *gw_exclusion_violation(struct arena *a, struct gw_commit *c);
 
 #endif

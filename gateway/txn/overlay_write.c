@@ -626,6 +626,9 @@ gw_overlay_lock_writes(struct sql_source *s, struct arena *a,
 	if (wr.os->src.stmt->locks && !wr.os->src.stmt->ops->guesses)
 		TRY(write_check(&wr));
 	*all = !wr.yielded;
+	for (size_t i = 0; i < n; i++)
+		if (wr.taken[i])
+			w[i].result = SQL_WRITE_EXISTS;
 	return NULL;
 }
 

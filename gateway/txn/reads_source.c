@@ -124,6 +124,16 @@ races_backfill(const struct sql_get_req *what)
 	       !what->in_snapshot;
 }
 
+/* DO NOTHING relies only on the presence of the key that it has found. Without
+ * a snapshot, only the version shows that the key was there throughout. */
+static bool
+needs_only_key(const struct gw_stmt *s, const struct sql_get_req *what)
+{
+	return (what->lock.wait == SQL_ROW_WRITERS ||
+		   what->lock.wait == SQL_ROW_PEEK) &&
+	       !what->table->index && s->snapshot && s->snapshot->lasting;
+}
+
 static struct err *
 reads_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
     const struct str *keys, size_t n, struct sql_row *rows, bool *found)
@@ -154,7 +164,8 @@ reads_get(struct sql_source *s, struct arena *a, const struct sql_get_req *what,
 		    !what->in_snapshot)
 			continue;
 		if (exact) {
-			TRY(gw_reads_row(
+			TRY((needs_only_key(rs->src.stmt, what) ? gw_reads_key
+								: gw_reads_row)(
 			    rs->reads, a, what->table, keys[i], rows[i].stamp));
 			continue;
 		}

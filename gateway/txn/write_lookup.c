@@ -7,6 +7,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
+#include "gateway/lock/writers.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/txn/exclusion.h"
 #include "gateway/txn/guess.h"
@@ -33,7 +34,9 @@ struct lookup {
 	 * present unique values, and they need no locks. */
 	bool *outdated;
 	bool may_yield;
-	bool fails; /* a key is taken, so the statement needs no further lock */
+	/* A key is taken, so the statement needs no further lock, unless ON
+	 * CONFLICT still finds a conflict of that row. */
+	bool fails;
 	/* Of the present step: its edits, and its sql_lock_req.busy. */
 	size_t first_edit, end_edit;
 	bool *busy;
@@ -165,39 +168,103 @@ was_taken(const struct writing *wr, const struct sql_write *w)
 	       gw_rowlocks_value(locks, w->table, w->key, &row) && row.len;
 }
 
-/* Whether the statement fails if w's key is taken. Changes precede inserts, so
- * no other write of the call frees that key. */
+/* Whether w would be a duplicate if its key were taken. */
+static bool
+needs_free_key(const struct sql_write *w)
+{
+	return w->kind == SQL_INSERT && !w->looked;
+}
+
+/* Whether the call then fails. Changes precede inserts, so no other write of
+ * the call frees that key. */
 static bool
 fails_if_taken(const struct writing *wr, const struct sql_write *w)
 {
-	return wr->w->kind == SQL_INSERT && !w->looked && !w->upsert &&
-	       !w->yields;
+	return wr->w->kind == SQL_INSERT && needs_free_key(w);
 }
 
-/* Locks the keys of new rows. A taken key is a duplicate unless another
- * transaction has written its row, so a mere lock on it is not awaited. */
+/* The locking get of one kind of writes. */
+struct keys_get {
+	struct gw_duplicates duplicates;
+	struct sql_get_req what;
+	const struct str *keys;
+	size_t n;
+	struct sql_row *rows;
+	bool *found;
+	bool *is_new; /* it needs a free key, and does not have its lock yet */
+	bool *chosen; /* for get_chosen */
+};
+
+/* Locks the chosen keys, or else finds the duplicates among them. */
 static struct err *
-lock_new_keys(struct lookup *l, const struct sql_get_req *what, size_t n,
-    struct sql_row *rows, bool *found)
+get_chosen(const struct keys_get *g, bool lock)
 {
-	struct sql_source *cluster = l->wr->os->cluster;
-	struct arena *a = l->wr->arena;
-	struct sql_lock_mark mark = sql_lock_mark(cluster, a, &what->lock);
-	struct sql_get_req other = *what;
+	struct sql_source *src = g->duplicates.src;
+	struct arena *a = g->duplicates.arena;
+	struct str *keys = NEW_N(a, struct str, g->n);
+	struct sql_row *rows = NEW_N(a, struct sql_row, g->n);
+	bool *found = NEW_N(a, bool, g->n);
+	size_t n = 0;
+
+	for (size_t i = 0; i < g->n; i++)
+		if (g->chosen[i])
+			keys[n++] = g->keys[i];
+	if (!n)
+		return NULL;
+	TRY(lock ? src->ops->get(src, a, &g->what, keys, n, rows, found)
+		 : gw_duplicates_find(&g->duplicates, keys, n, rows, found));
+	for (size_t i = g->n; i-- > 0;)
+		if (g->chosen[i]) {
+			g->rows[i] = rows[--n];
+			g->found[i] = found[n];
+		}
+	return NULL;
+}
+
+/* Follows the locking of the chosen keys. Sets *busy if one is a taken entry,
+ * and another transaction has written its owner. */
+static struct err *
+check_owners(struct keys_get *g, bool *busy)
+{
+	for (size_t i = 0; i < g->n; i++)
+		g->chosen[i] &= g->is_new[i] && g->found[i];
+	if (!any(g->chosen, g->n) || !gw_duplicates_have_owners(&g->duplicates))
+		return NULL;
+	g->duplicates.busy = busy;
+	return get_chosen(g, false);
+}
+
+/* A taken key is a duplicate unless another transaction has written its row. So
+ * it needs no lock, and a mere lock on it is not awaited. */
+static struct err *
+lock_new_keys(const struct lookup *l, struct keys_get *g)
+{
+	struct sql_source *src = g->duplicates.src;
+	struct arena *a = g->duplicates.arena;
+	struct sql_lock_mark mark = sql_lock_mark(src, a, &g->what.lock);
 	bool busy = false;
 	struct err *e;
 
-	other.lock.busy = &busy;
-	e = cluster->ops->get(cluster, a, &other, l->keys, n, rows, found);
-	if (!busy)
-		return e;
-	sql_unlock_since(cluster, mark);
-	other.lock = (struct sql_lock_req){
-	    .strength = SQL_ROW_SHARE, .wait = SQL_ROW_WRITERS};
-	TRY(cluster->ops->get(cluster, a, &other, l->keys, n, rows, found));
-	if (any(found, n))
-		return NULL;
-	return cluster->ops->get(cluster, a, what, l->keys, n, rows, found);
+	g->what.lock.busy = l->busy ? l->busy : &busy;
+	memset(g->chosen, true, g->n);
+	e = src->ops->get(src, a, &g->what, g->keys, g->n, g->rows, g->found);
+	e = e ? e : check_owners(g, g->what.lock.busy);
+	g->what.lock.busy = NULL;
+	while (busy) {
+		sql_unlock_since(src, mark);
+		busy = false;
+		g->duplicates.busy = NULL;
+		memcpy(g->chosen, g->is_new, g->n);
+		memset(g->found, false, g->n);
+		TRY(get_chosen(g, false));
+		if (l->wr->w->kind == SQL_INSERT && any(g->found, g->n))
+			return NULL;
+		for (size_t i = 0; i < g->n; i++)
+			g->chosen[i] = !g->found[i];
+		TRY(get_chosen(g, true));
+		e = check_owners(g, &busy);
+	}
+	return e;
 }
 
 static struct err *
@@ -205,16 +272,26 @@ get_keys(struct lookup *l, const struct sql_get_req *what, size_t n,
     struct sql_row *rows, bool *found)
 {
 	struct writing *wr = l->wr;
-	struct sql_source *cluster = wr->os->cluster;
+	struct sql_source *src = wr->os->cluster;
 	const struct gw_stmt *s = wr->os->src.stmt;
-	bool only_new = s->locks && !l->busy && !s->ops->guesses &&
-			gw_has_level(s, CL_FEATURE_ROW_HOLDERS);
+	struct keys_get g = {{src, wr->arena, wr->os->env, what->table, NULL},
+	    *what, l->keys, n, rows, found, NULL, NULL};
 
-	for (size_t i = 0; only_new && i < n; i++)
-		only_new = fails_if_taken(wr, &wr->w[l->at[i]]);
-	return only_new ? lock_new_keys(l, what, n, rows, found)
-			: cluster->ops->get(cluster, wr->arena, what, l->keys,
-			      n, rows, found);
+	if (!s->locks || !gw_has_level(s, CL_FEATURE_ROW_HOLDERS))
+		return src->ops->get(
+		    src, wr->arena, what, l->keys, n, rows, found);
+	g.is_new = NEW_N(wr->arena, bool, 2 * n);
+	g.chosen = g.is_new + n;
+	for (size_t i = 0; i < n; i++)
+		g.is_new[i] =
+		    needs_free_key(&wr->w[l->at[i]]) &&
+		    gw_write_lock_held(s, &wr->w[l->at[i]]) < SQL_ROW_UPDATE;
+	if (!s->ops->guesses && any(g.is_new, n))
+		return lock_new_keys(l, &g);
+	/* A speculative pass ends if it has to examine an owner. */
+	TRY(src->ops->get(src, wr->arena, what, l->keys, n, rows, found));
+	memset(g.chosen, true, n);
+	return check_owners(&g, NULL);
 }
 
 /* A duplicate key contradicts no query if the snapshot has that key too. */
@@ -232,6 +309,13 @@ check_seen(const struct writing *wr, const struct sql_write *w, cl_stamp stamp)
 		TRY(cluster->ops->get(
 		    cluster, wr->arena, &then, &w->key, 1, &row, &found));
 	return found ? NULL : e;
+}
+
+/* Among several rows, an earlier one may be a duplicate by a later index. */
+static bool
+is_moot(const struct lookup *l, const struct sql_write *w)
+{
+	return l->fails && l->end_edit - l->first_edit == 1 && !w->looked;
 }
 
 /* The writes of one kind, as the cluster has them, locked in a block. What is
@@ -259,6 +343,7 @@ look_below(struct lookup *l, struct kind kind)
 		if (wr->w[i].edit < l->first_edit ||
 		    wr->w[i].edit >= l->end_edit ||
 		    (what.table->index && l->outdated[wr->w[i].edit]) ||
+		    is_moot(l, &wr->w[i]) ||
 		    !is_alike(&wr->w[i], &wr->w[from]) ||
 		    !must_look(wr, &wr->w[i]))
 			continue;
@@ -334,12 +419,8 @@ look_at_edits(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
 	l->fails = false;
 	if (l->may_yield)
 		mark = sql_lock_mark(b->src, b->arena, &b->how);
-	for (size_t k = 0; k < l->n_kinds && !l->wr->yielded; k++) {
-		/* An earlier row may be a duplicate by a later index. */
-		if (l->fails && n == 1)
-			break;
+	for (size_t k = 0; k < l->n_kinds && !l->wr->yielded; k++)
 		TRY(look_unless_abandoned(l, l->kinds[k]));
-	}
 	b->stop = l->wr->yielded || l->fails;
 	if (l->wr->yielded)
 		sql_unlock_since(b->src, mark);

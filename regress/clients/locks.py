@@ -821,6 +821,147 @@ def doing_nothing_in_a_snapshot_fails_if_the_writer_commits():
 
 
 @claim
+def doing_nothing_in_a_snapshot_compares_a_row_only_after_its_writer():
+    watch, a, b = tags("lck_late"), connect(), connect()
+    for row in BY_KEY, BY_TAG:
+        refill(watch, "lck_late")
+        run(b, "set transaction isolation level repeatable read", "select from lck_late")
+        run(watch, update("lck_late", 1))
+        run(a, "delete from lck_late where id = 1")
+        later = blocked(watch, b, f"insert into lck_late values {row} "
+                        "on conflict do nothing returning n")
+        a.commit()
+        equal((later.end(), later.rows), (None, [(7,)]), row)
+        b.rollback()
+
+
+@claim
+def doing_nothing_at_serializable_reads_only_the_key():
+    watch, a = tags("lck_ser"), connect()
+    for row in BY_KEY, BY_TAG:
+        for change, code in (update("lck_ser", 1), None), ("delete from lck_ser", "40001"):
+            if code and os.environ.get("CLIENTS_ORACLE"):
+                continue
+            refill(watch, "lck_ser")
+            run(a, "set transaction isolation level serializable",
+                f"insert into lck_ser values {row}, (8, 8, 0, 0) on conflict do nothing")
+            run(watch, change)
+            error = Later(a, "commit").end()
+            equal(error and error.pgcode, code, row + change)
+            a.rollback()
+
+
+@claim
+def a_program_of_0_5_0_does_nothing_beside_an_update_that_keeps_the_key():
+    if os.environ.get("CLIENTS_ORACLE"):
+        return
+    lock, other = "select from lck_old for update", update("lck_old", 1)
+    new_id, new_tag = "update lck_old set id = -id", "update lck_old set tag = -tag"
+    for partitioned in False, True:
+        watch, a = tags("lck_old", partitioned), connect()
+        b = alone("skaidb.compatibility_level = 11")
+        for begin in "", "begin;", "begin isolation level repeatable read;":
+            insert = begin + "insert into lck_old values %s on conflict do nothing returning n"
+            for held, row in ((other, BY_KEY), (other, BY_TAG), (lock, BY_KEY),
+                              (other, f"{BY_KEY}, (2, 0, 7, 0), {BY_TAG}"),
+                              (f"{lock}; {other}", BY_TAG), (f"{lock}; {other}", "(1, 99, 7, 1)")):
+                run(a, held)
+                later = Later(b, insert % row)
+                equal((later.end(), later.rows), (None, []), held + row)
+                a.commit()
+                run(b, "commit")
+            for held, row in ((new_id, BY_KEY), (new_tag, BY_TAG),
+                              ("delete from lck_old", BY_TAG)):
+                run(a, held)
+                later = blocked(watch, b, insert % row)
+                a.commit()
+                equal((later.end(), later.rows), (None, [(7,)]), held + row)
+                run(b, "commit")
+                refill(watch, "lck_old")
+        run(a, other)
+        fails(b, f"insert into lck_old values {BY_TAG}", errors.UniqueViolation)
+        a.rollback()
+
+
+@claim
+def a_duplicate_value_waits_for_a_writer_of_its_row():
+    # Under the last two, PostgreSQL deadlocks if the writer changes the primary key.
+    for kind, keep in (("unique (tag)", "update lck_dup set id = -1 where id = 1"),
+                       ("unique (tag) deferrable", "select"),
+                       ("exclude (tag with =)", "select")):
+        watch, a = alone(), connect()
+        run(watch, "drop table if exists lck_dup", "create table lck_dup "
+            f"(id int primary key, tag int, n int, odd int, {kind})")
+        for sql in (f"insert into lck_dup values {BY_TAG}",
+                    f"insert into lck_dup values (8, 8, 0, 0), {BY_TAG}",
+                    f"insert into lck_dup values {BY_TAG} on conflict (id) do nothing",
+                    f"insert into lck_dup values {BY_TAG} on conflict (id) do update set n = 1",
+                    "update lck_dup set tag = 99 where id = 2"):
+            for c in alone(), connect():
+                for then, frees in (("delete from lck_dup where id = 1", True),
+                                    (keep, False)):
+                    refill(watch, "lck_dup")
+                    run(a, update("lck_dup", 1))
+                    later = blocked(watch, c, sql)
+                    run(a, then)
+                    a.commit()
+                    error = later.end()
+                    check(error is None if frees else isinstance(error, errors.IntegrityError),
+                          kind, sql, then, repr(error))
+                    c.rollback()
+                run(a, "select from lck_dup where tag = 99 for update")
+                fails(c, sql, errors.IntegrityError)
+                a.rollback()
+                c.close()
+
+
+@claim
+def a_copy_goes_on_when_the_awaited_writer_frees_its_value():
+    watch, a, b = tags("lck_load"), connect(), alone()
+    pid, rows = one(b, "select pg_backend_pid()"), range(100, 5100)
+    data = io.StringIO("".join(f"{i}\t{i}\t0\t0\n" for i in rows) + "9\t99\t0\t0\n")
+    run(a, update("lck_load", 1))
+    load = threading.Thread(target=b.cursor().copy_from, args=(data, "lck_load"))
+    load.start()
+    wait_for(lambda: one(watch, f"select pg_blocking_pids({pid})"), 20, "the wait")
+    run(a, "delete from lck_load where id = 1")
+    a.commit()
+    load.join()
+    equal(one(watch, "select count(*) from lck_load"), len(rows) + 6)
+
+
+@claim
+def an_insert_goes_on_when_the_awaited_write_is_undone():
+    watch, a = tags("lck_undone"), connect()
+    for undo in "rollback to s", "select 1 / 0":
+        for row in BY_KEY, BY_TAG:
+            for conflict, code in ("", "23505"), (" on conflict do nothing", None):
+                run(a, "select from lck_undone for update", "savepoint s",
+                    update("lck_undone", 1))
+                b = alone("statement_timeout = '2s'")
+                later = blocked(watch, b, f"insert into lck_undone values {row}{conflict}")
+                Later(a, undo).end()
+                equal(later.end() and later.error.pgcode, code, undo + row)
+                a.rollback()
+                b.close()
+
+
+@claim
+def doing_nothing_awaits_no_row_after_a_duplicate_by_another_key():
+    watch, a, b = tags("lck_stop"), connect(), connect()
+    insert = "insert into lck_stop values %s on conflict (id) do nothing returning id"
+    run(a, update("lck_stop", 2), "insert into lck_stop values (20, 20, 0, 0)")
+    for row in "(2, 2, 0, 0)", "(20, 21, 0, 0)", "(21, 98, 0, 0)":
+        fails(b, insert % f"{BY_TAG}, {row}", errors.UniqueViolation)
+        b.rollback()
+    # The second row is skipped for the first one, so its value does not matter.
+    later = blocked(watch, b, insert % f"(9, 9, 0, 0), {BY_TAG}, (2, 2, 0, 0), (10, 10, 0, 0)")
+    a.rollback()
+    equal((later.end(), later.rows), (None, [(9,), (10,)]))
+    b.rollback()
+
+
+@claim
 def a_row_that_an_insert_has_waited_for_does_not_stay_locked():
     for partitioned in False, True:
         watch, a, b = tags("lck_raced", partitioned), connect(), connect()

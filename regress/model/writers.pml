@@ -1,7 +1,8 @@
 /*
  * ON CONFLICT DO NOTHING meets a locked row (doc/internals/locking.md).  Two
  * transactions lock the row in turn.  Each may write it without telling the
- * leader, and then commits or rolls back.  A commit of a write deletes the row.
+ * leader, undo that write and write again, and then commits or rolls back.  A
+ * commit of a write deletes the row.
  *
  * The model claims that the statement takes the row for a conflict only if no
  * write that preceded the statement deletes it.
@@ -16,6 +17,7 @@ bit granted[3];		/* the gateway knows of the transaction's lock */
 bit present = 1;
 byte earlier;		/* `writer` when the statement began */
 bit deleted_by_earlier;
+bit refused;
 bit conflict;		/* the statement has done nothing */
 
 active [2] proctype transaction()
@@ -26,6 +28,19 @@ active [2] proctype transaction()
 	granted[me] = 1;
 	if
 	:: present -> writer = me
+	:: skip
+	fi;
+	if
+	:: atomic {	/* ROLLBACK TO keeps the lock, and refuses the waiter */
+		writer == me ->
+		writer = 0;
+		earlier = (earlier == me -> 0 : earlier);
+		refused = 1
+	   }
+	   if
+	   :: writer = me
+	   :: skip
+	   fi
 	:: skip
 	fi;
 	atomic {
@@ -60,7 +75,7 @@ active proctype statement()
 		:: else
 		fi
 	}
-	do		/* the gateways answer one by one, or not at all */
+ask:	do		/* the gateways answer one by one, or not at all */
 	:: i < 2 ->
 	   atomic {
 		i++;
@@ -83,7 +98,14 @@ active proctype statement()
 	od;
 	if
 	:: !awaited && only_locked
-	:: else -> holder == 0 || (awaited && holder != awaited)
+	:: else ->
+	   if
+	   :: holder == 0 || (awaited && holder != awaited)
+	   :: atomic { refused -> refused = 0; i = 0; awaited = 0; only_locked = 0 }
+#ifndef REFUSAL_PASSES
+	      goto ask
+#endif
+	   fi
 	fi;
 #ifndef FIRST_READ
 	seen = present;

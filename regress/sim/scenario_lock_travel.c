@@ -530,6 +530,34 @@ insert_awaits_writer(struct script *s)
 	script_run(s, next, "ROLLBACK");
 }
 
+#define TAKE_CODE "INSERT INTO coded VALUES (2, 1, 0)"
+
+/* The writer has not locked the entry of the value. */
+static void
+duplicate_awaits_owner(struct script *s)
+{
+	struct script_session *x, *y = script_session(s);
+
+	script_run(
+	    s, NULL, "DELETE FROM coded; INSERT INTO coded VALUES (1, 1, 0)");
+	x = holder(s, "SELECT FROM coded FOR UPDATE");
+	script_run(s, x, "SAVEPOINT s; UPDATE coded SET v = 1");
+	script_send(s, y, TAKE_CODE " ON CONFLICT DO NOTHING");
+	client_sleep(s->client, SECOND / 2);
+	require(s, y->busy, "DO NOTHING must wait for the writer");
+	script_run(s, x, "ROLLBACK TO s");
+	client_sleep(s->client, SECOND / 4);
+	require(s, !y->busy, "the wait must end with the write");
+	script_await(s, y);
+	script_run(s, x, "UPDATE coded SET v = 1");
+	script_send(
+	    s, y, pick(s, 2) ? TAKE_CODE : "BEGIN; " TAKE_CODE "; COMMIT");
+	client_sleep(s->client, SECOND);
+	require(s, y->busy, "the duplicate must wait for the writer");
+	script_run(s, x, "DELETE FROM coded; COMMIT");
+	require(s, succeeds(s, y, 3), "the INSERT must get the freed value");
+}
+
 /* The query locks both rows of `three` before it finds `one` locked. */
 static void
 waiter_frees_later_rows(struct script *s)
@@ -550,8 +578,20 @@ waiter_frees_later_rows(struct script *s)
 }
 
 static void
+setup_needs(struct client *c)
+{
+	struct sim_pg_result r;
+
+	setup(c);
+	(void)client_insist(c, &r,
+	    "CREATE TABLE IF NOT EXISTS coded (k int PRIMARY KEY, code int "
+	    "UNIQUE, v int)");
+}
+
+static void
 work_needs(struct client *c)
 {
+	play(c, &(struct named_script)NAMED_SCRIPT(duplicate_awaits_owner));
 	play(c, &(struct named_script)NAMED_SCRIPT(insert_awaits_writer));
 	play(c, &(struct named_script)NAMED_SCRIPT(waiter_frees_later_rows));
 }
@@ -564,7 +604,7 @@ const struct scenario scenario_lock_needs = {
     .faults_not = CHAOS_ALL,
     .think_us = 1000,
     .shape = shape,
-    .setup = setup,
+    .setup = setup_needs,
     .work = work_needs,
     .check = work_needs,
     .apart = true,

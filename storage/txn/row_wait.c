@@ -110,3 +110,20 @@ st_rowlocks_dismiss(struct st_node *n, struct str key, struct str value)
 		w = st_locks_next_waiter(locks, key, w);
 	}
 }
+
+void
+st_rowlocks_dismiss_awaiting(struct st_node *n, uint64_t age)
+{
+	struct list *waiting = &n->rowlocks->locks.waiting;
+
+	for (struct list *at = waiting->next; at != waiting; at = at->next) {
+		struct st_lock_req *req =
+		    LIST_ENTRY(at, struct st_lock_req, wait);
+
+		if (req->granted == st_held_granted_ev &&
+		    CONTAINER(req, struct st_held, req)->awaited == age) {
+			st_held_dismiss(n, CONTAINER(req, struct st_held, req));
+			at = waiting;
+		}
+	}
+}

@@ -874,6 +874,7 @@ await_holder(struct st_node *n, struct arena *a, struct st_holder *h,
 		struct st_held *x = held_new(n, a, h, m);
 
 		x->req.first = true;
+		x->awaited = m->holder;
 		out->reason = (uint8_t)take(
 		    n, h, x, m->waited_us, wait_end(n, m, deadline_us));
 		let_go(n, h, x);
@@ -1130,6 +1131,8 @@ st_unlock_serve(struct st_node *n, const struct cl_unlock *m)
 	if (m->savepoint > h->back)
 		h->back = m->savepoint;
 	let_go_since(n, h, m->savepoint);
+	if (m->savepoint)
+		st_rowlocks_dismiss_awaiting(n, m->age);
 	if (!h->n && !h->n_barriers)
 		st_holder_end(n, h);
 }

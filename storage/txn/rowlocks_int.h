@@ -43,7 +43,8 @@ struct st_held {
 	uint32_t savepoint;
 	/* It is refused once the row is gone, or newer than this; 0: never. */
 	cl_stamp wanted_until;
-	bool over; /* given up, maybe before it is granted */
+	uint64_t awaited; /* cl_lock.holder */
+	bool over;        /* given up, maybe before it is granted */
 	/* It only tries the locks, and gives up by itself. Its statement may
 	 * not need them, so it is no part of the waits-for graph. */
 	bool brief;
@@ -132,6 +133,9 @@ enum cl_refusal st_rowlocks_wait(struct st_node *n, struct st_lock_req *req,
 /* The new holder of a row has seen what the previous one left. It refuses the
  * waiters that no longer want the row, and their gateways read it again. */
 void st_rowlocks_dismiss(struct st_node *n, struct str key, struct str value);
+/* The transaction of that age may have undone writes. Refuses the requests that
+ * await it, so that their gateways ask it again. */
+void st_rowlocks_dismiss_awaiting(struct st_node *n, uint64_t age);
 /* Locks one key for update if that needs no wait. Otherwise returns NULL. */
 struct st_held *st_holder_try_lock(
     struct st_node *n, struct st_holder *h, struct str key, uint32_t savepoint);

@@ -2,6 +2,7 @@
 #include "base/map.h"
 #include "cluster/feature.h"
 #include "sql/access/usage.h"
+#include "sql/bind/compatibility.h"
 #include "sql/constraint/lock_order.h"
 #include "sql/define/computed.h"
 #include "sql/exec/batch/lookahead.h"
@@ -55,14 +56,13 @@ update_row(struct sql_batch *b, struct sql_edit *v, bool *wanted)
 /* How conflicts are looked for: rows that will be updated are locked, ... */
 static const struct sql_get_req to_update = {
     .lock.strength = SQL_ROW_NO_KEY_UPDATE};
-/* ... those that make an INSERT do nothing are not, though a block with one
- * snapshot fails if they, or their index entries, are newer than it; ... */
+/* ... those that make an INSERT do nothing are not. They are compared with the
+ * block's snapshot only after the wait for their writers. */
 static const struct sql_get_req to_see = {
-    .lock.strength = SQL_ROW_FREE, .rewrites = true};
+    .lock.admits_newer = true, .rewrites = true};
 /* A lookup of entries with this request enters the read set. */
 static const struct sql_get_req to_rely_on;
-/* Below CL_FEATURE_ROW_HOLDERS, a row that is locked FOR UPDATE counts as
- * absent, so that its INSERT waits for the lock and finds out. */
+/* This one does not find a key that is locked FOR UPDATE. */
 static const struct sql_get_req to_peek = {.lock.strength = SQL_ROW_KEY_SHARE,
     .lock.wait = SQL_ROW_PEEK,
     .lock.always = true};
@@ -159,6 +159,18 @@ struct edit_list {
 	bool *busy; /* as in sql_lock_req */
 };
 
+static struct edit_list
+empty_list(struct arena *a, uint32_t room, bool *busy)
+{
+	return (struct edit_list){NEW_N(a, struct sql_edit *, room), 0, busy};
+}
+
+static bool
+is_met_by_key(const struct sql_edit *e)
+{
+	return (e->on->all || e->on->pkey) && str_eq(e->key, e->given_key);
+}
+
 /* Waits for the writers of the rows that were met by their primary keys, or
  * else of those met by entries. Adds an edit to `doubtful` unless its row still
  * conflicts. The read set gets the entry, and not the row that has it. */
@@ -182,8 +194,7 @@ await_writers(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	for (uint32_t i = 0; i < met.n; i++) {
 		struct sql_edit *e = met.es[i];
 
-		if (by_key != ((e->on->all || e->on->pkey) &&
-				  str_eq(e->key, e->given_key)))
+		if (by_key != is_met_by_key(e))
 			continue;
 		keys[n] = e->key;
 		es[n++] = e;
@@ -220,63 +231,96 @@ check_unchanged(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	struct str *keys = NEW_N(a, struct str, l.n);
 	uint32_t n = 0;
 
-	for (uint32_t i = 0; x->src->repeatable && i < l.n; i++)
-		if (l.es[i]->old)
-			keys[n++] = l.es[i]->key;
+	for (; x->src->repeatable && n < l.n; n++)
+		keys[n] = l.es[n]->key;
 	return n ? x->src->ops->get(x->src, a, &req, keys, n,
 		       NEW_N(a, struct sql_row, n), NEW_N(a, bool, n))
 		 : NULL;
 }
 
-/* A row is a conflict only once no open transaction has written it, because
- * that one may yet delete it or change its key. A row that still has its entry
- * after the wait is not awaited again, so that later writers cannot starve the
- * statement. */
+/* Release 0.5.0 waits only if the conflicting key itself is locked FOR UPDATE,
+ * and its programs may keep any other update open. Leaves the edits with such
+ * keys in `met`. If the cluster cannot tell a writer from a locker, these count
+ * as new instead, so that their INSERT waits for the lock. */
 static struct err *
-confirm_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
-    struct edit_list met)
+pass_lasting_keys(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct edit_list *met)
 {
-	for (int tries = 0; met.n; tries++) {
-		struct edit_list doubtful = {
-		    .es = NEW_N(a, struct sql_edit *, met.n)};
-		struct str *awaited = NEW_N(a, struct str, met.n);
+	const struct cl_cluster *cluster = cl_catalog_cluster(x->env->catalog);
+	bool can_await = cluster && cluster->level >= CL_FEATURE_ROW_HOLDERS;
+	struct edit_list by_entry = empty_list(a, met->n, NULL);
+	struct sql_edit *before;
+	uint32_t n = met->n;
 
-		if (tries == SQL_RETRY_MAX)
-			return sql_lost_race(x->arena);
-		TRY(await_writers(x, t, a, met, true, &doubtful));
-		TRY(await_writers(x, t, a, met, false, &doubtful));
-		if (!doubtful.n)
-			break;
-		for (uint32_t i = 0; i < doubtful.n; i++)
-			awaited[i] = doubtful.es[i]->key;
-		TRY(look_up(
-		    x, t, a, doubtful.es, doubtful.n, &to_rely_on, &to_see));
-		TRY(check_unchanged(x, t, a, doubtful));
-		met.n = 0;
-		for (uint32_t i = 0; i < doubtful.n; i++)
-			if (doubtful.es[i]->old &&
-			    !str_eq(doubtful.es[i]->key, awaited[i]))
-				met.es[met.n++] = doubtful.es[i];
+	if (can_await && !sql_written_for(a, x->env, SQL_RELEASE_11))
+		return NULL;
+	before = NEW_N(a, struct sql_edit, n);
+	for (uint32_t i = 0; i < n; i++)
+		before[i] = *met->es[i];
+	TRY(look_up(x, t, a, met->es, n, &to_peek, &to_peek));
+	met->n = 0;
+	for (uint32_t i = 0; i < n; i++) {
+		struct sql_edit *e = met->es[i];
+
+		if (e->old && !is_met_by_key(e)) {
+			by_entry.es[by_entry.n++] = e;
+		} else if (!e->old && can_await) {
+			*e = before[i];
+			met->es[met->n++] = e;
+		}
 	}
-	return NULL;
+	return check_unchanged(x, t, a, by_entry);
 }
 
+/* Leaves in `met` the edits that conflict with another row after the wait. A
+ * row that still has its entry is not awaited again, so that later writers
+ * cannot starve the statement. */
+static struct err *
+confirm_met(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct edit_list *met)
+{
+	struct edit_list doubtful = empty_list(a, met->n, NULL);
+	struct edit_list same = empty_list(a, met->n, NULL);
+	struct str *awaited = NEW_N(a, struct str, met->n);
+
+	TRY(await_writers(x, t, a, *met, true, &doubtful));
+	TRY(await_writers(x, t, a, *met, false, &doubtful));
+	met->n = 0;
+	if (!doubtful.n)
+		return NULL;
+	for (uint32_t i = 0; i < doubtful.n; i++)
+		awaited[i] = doubtful.es[i]->key;
+	TRY(look_up(x, t, a, doubtful.es, doubtful.n, &to_rely_on, &to_see));
+	for (uint32_t i = 0; i < doubtful.n; i++) {
+		struct sql_edit *e = doubtful.es[i];
+		struct edit_list *to = str_eq(e->key, awaited[i]) ? &same : met;
+
+		if (e->old)
+			to->es[to->n++] = e;
+	}
+	return check_unchanged(x, t, a, same);
+}
+
+/* A row is a conflict only once no open transaction has written it, because
+ * that one may yet delete it or change its key. */
 static struct err *
 find_lasting(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit **es, uint32_t n, bool *busy)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(x->env->catalog);
-	struct edit_list met = {NEW_N(a, struct sql_edit *, n), 0, busy};
+	struct edit_list met = empty_list(a, n, busy);
 
 	TRY(look_up(x, t, a, es, n, &to_see, &to_see));
 	for (uint32_t i = 0; i < n; i++)
 		if (es[i]->old)
 			met.es[met.n++] = es[i];
-	if (!met.n || (cluster && cluster->level >= CL_FEATURE_ROW_HOLDERS))
-		return confirm_met(x, t, a, met);
-	if (x->src->repeatable && !es[0]->on->pkey)
-		TRY(sql_read_edits(x, t, a, met.es, met.n, &to_see));
-	return look_up(x, t, a, met.es, met.n, &to_peek, &to_peek);
+	for (int tries = 0; met.n; tries++) {
+		if (tries == SQL_RETRY_MAX)
+			return sql_lost_race(x->arena);
+		TRY(pass_lasting_keys(x, t, a, &met));
+		if (met.n)
+			TRY(confirm_met(x, t, a, &met));
+	}
+	return NULL;
 }
 
 /* ---- DO UPDATE ---- */
@@ -448,6 +492,17 @@ pair_row(const void *arg, uint32_t i)
 	return p->base;
 }
 
+/* They precede the rows that earlier rounds have postponed. */
+void
+sql_postpone(struct sql_batch *b, struct sql_edit *const *es, uint32_t n)
+{
+	if (!n)
+		return;
+	memmove(b->postponed + n, b->postponed, b->n_postponed * sizeof *es);
+	memcpy(b->postponed, es, n * sizeof *es);
+	b->n_postponed += n;
+}
+
 /* Leaves in the list the edits that insert or update a row. */
 static struct err *
 decide(struct sql_batch *b, struct sql_sites *sites, struct sql_edit **es,
@@ -465,8 +520,8 @@ decide(struct sql_batch *b, struct sql_sites *sites, struct sql_edit **es,
 		bool wanted = !v->old;
 
 		if (left && b->x->src->stepwise) {
-			b->postponed[b->n_postponed++] = v;
-			continue;
+			sql_postpone(b, es + i, *n - i);
+			break;
 		}
 		if (!v->old)
 			TRY(sql_check_options(b->x, b->ch, b->arena, v->next));
@@ -498,7 +553,7 @@ sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 	if (!*n)
 		return NULL;
 	TRY(b->ch->conflict == SQL_DO_UPDATE ? find_conflicts(b, es, *n)
-					     : sql_find_skipped(b, es, *n));
+					     : sql_find_skipped(b, es, n));
 	if (b->ch->conflict == SQL_DO_UPDATE && has_other_writers(b))
 		TRY(sql_any_written(
 		    b->x, b->table, b->arena, es, *n, true, &twice));

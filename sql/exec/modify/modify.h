@@ -83,12 +83,14 @@ struct err *sql_lock_writes(struct sql_source *src, struct arena *a,
 /* ---- exec_conflict.c ---- */
 /* Returns how ON CONFLICT first looks up the keys of the batch. */
 struct sql_get_req sql_conflict_lookup(const struct sql_batch *b);
+/* Leaves the last rows of a round until all others are written. */
+void sql_postpone(struct sql_batch *b, struct sql_edit *const *es, uint32_t n);
 
 /* ---- skip_order.c ---- */
-/* DO NOTHING: sets `old` of those of n > 0 proposed rows that conflict. It may
- * lock the keys of the others. */
+/* DO NOTHING: sets `old` of those of *n > 0 proposed rows that conflict. It may
+ * lock the keys of the others, and postpone the last rows, which lowers *n. */
 struct err *sql_find_skipped(
-    struct sql_batch *b, struct sql_edit **es, uint32_t n);
+    struct sql_batch *b, struct sql_edit **es, uint32_t *n);
 
 /* ---- draw_ahead.c ---- */
 /* May draw the reserved sequence values of the waiting rows, which must get

@@ -3,7 +3,8 @@
  * A skipped row is not locked, so its conflict can end while the statement
  * waits for another row. The statement therefore skips a row only after all its
  * waits for earlier ones: each row is an item of sql/constraint/lock_order.h,
- * which either conflicts or gets its keys locked. */
+ * which either conflicts or gets its keys locked. After a row that violates
+ * another key than the clause's, no row is awaited. */
 #include <stdlib.h>
 
 #include "sql/constraint/lock_order.h"
@@ -15,6 +16,7 @@ struct skipping {
 	struct sql_batch *b;
 	struct sql_edit **es;
 	bool examined; /* all rows are, and nothing has happened since */
+	uint32_t decided;
 };
 
 static struct err *
@@ -25,11 +27,13 @@ examine(struct sql_batch *b, struct sql_edit **es, uint32_t n, bool *busy)
 	return sql_find_met(b->x, b->table, b->arena, es, n, &how);
 }
 
-/* Clears *all if another row has taken one of the keys. */
+/* Clears *all if another row has taken one of the clause's keys. Any other
+ * taken key stops a batch that is locked in the order of its rows. */
 static struct err *
-lock_new_rows(struct sql_batch *b, struct sql_edit *const *es, uint32_t n,
+lock_new_rows(struct skipping *s, struct sql_edit *const *es, uint32_t n,
     bool *busy, bool *all)
 {
+	struct sql_batch *b = s->b;
 	struct sql_edit **new = NEW_N(b->arena, struct sql_edit *, n);
 	struct sql_writes ws = {0};
 	uint32_t k = 0;
@@ -41,7 +45,14 @@ lock_new_rows(struct sql_batch *b, struct sql_edit *const *es, uint32_t n,
 		TRY((b->table->partitioning.strategy ? sql_route_new_row_writes
 						     : sql_new_row_writes)(
 		    b->x, b->table, b->arena, new, k, &ws));
-	return sql_lock_writes(b->x->src, b->arena, ws, busy, all);
+	TRY(sql_lock_writes(b->x->src, b->arena, ws, busy, all));
+	for (uint32_t i = 0; i < ws.n && *all; i++)
+		if (ws.items[i].result == SQL_WRITE_EXISTS &&
+		    es[0]->order == SQL_IN_GIVEN_ORDER) {
+			s->batch.stop = true;
+			s->decided = (uint32_t)(es - s->es) + n;
+		}
+	return NULL;
 }
 
 static int
@@ -80,7 +91,7 @@ decide_some(struct sql_lock_batch *batch, size_t from, size_t n, bool *busy)
 		if (!s->examined)
 			TRY(examine(s->b, es, (uint32_t)n, busy));
 		s->examined = false;
-		TRY(lock_new_rows(s->b, es, (uint32_t)n, busy, &all));
+		TRY(lock_new_rows(s, es, (uint32_t)n, busy, &all));
 		if (all)
 			return NULL;
 	}
@@ -99,9 +110,10 @@ is_mixed(struct sql_edit *const *es, uint32_t n)
 /* If all rows are new, their write takes the locks. It yields if it finds a key
  * taken, and the rows then come here again. */
 struct err *
-sql_find_skipped(struct sql_batch *b, struct sql_edit **es, uint32_t n)
+sql_find_skipped(struct sql_batch *b, struct sql_edit **es, uint32_t *count)
 {
-	struct skipping s = {.b = b, .es = es};
+	const uint32_t n = *count;
+	struct skipping s = {.b = b, .es = es, .decided = n};
 	bool busy = false;
 	struct err *e = examine(b, es, n, n > 1 ? &busy : NULL);
 
@@ -118,5 +130,8 @@ sql_find_skipped(struct sql_batch *b, struct sql_edit **es, uint32_t n)
 	if (!sql_lock_mark(s.batch.src, b->arena, &s.batch.how).savepoint)
 		return e;
 	ASSERT(s.batch.order != SQL_IN_KEY_ORDER);
-	return sql_lock_in_order(&s.batch);
+	TRY(sql_lock_in_order(&s.batch));
+	sql_postpone(b, es + s.decided, n - s.decided);
+	*count = s.decided;
+	return NULL;
 }

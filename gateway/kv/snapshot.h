@@ -52,7 +52,8 @@ struct gw_snapshot {
 	/* Of a block that reads the present: the catalog when it began. */
 	const struct cl_catalog *catalog;
 	uint64_t roster;     /* and its gw_relay_roster_number; or 0 */
-	struct map *emptied; /* ids of partitions that it finds truncated */
+	struct map *tables;  /* by OID, the id under which it has read each */
+	bool finds_empty;    /* it has read a table that was truncated later */
 	struct map *checked; /* tables that snapshot_schema.c has looked up */
 	struct map *trees;   /* partitions that it has read, by their root */
 	struct gw_past_access *access; /* past_access.c; NULL at first */

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "cluster/publication.h"
@@ -176,76 +177,156 @@ check_names(const struct cl_catalog *then, struct arena *a,
 	const struct cl_object *was =
 	    cl_find_name(then, CL_TABLE, t->schema, t->name);
 
-	if (was && was->id != t->id)
+	if (was && cl_object_oid(was) != cl_table_oid(t))
 		return too_old(a, t, "The table was replaced");
 	return was ? check_columns(a, what, t, &was->u.table) : NULL;
 }
 
-/* TRUNCATE of a partition does not wait for a block that has used only other
- * partitions. So that block must not fail, and finds the partition empty. */
+/* ---- tables that have a new id ---- */
+
+static uint32_t
+id_read(const struct gw_snapshot *snap, const struct cl_table *t)
+{
+	uint32_t oid = cl_table_oid(t);
+
+	return snap->tables
+		   ? (uint32_t)(uintptr_t)map_get(snap->tables, MAP_KEY(&oid))
+		   : 0;
+}
+
+static void
+note_read(struct gw_snapshot *snap, const struct cl_table *t)
+{
+	uint32_t oid = cl_table_oid(t);
+
+	if (!snap->tables)
+		snap->tables = map_new(snap->arena);
+	map_put(snap->tables, MAP_KEY(&oid), (void *)(uintptr_t)t->id);
+}
+
+/* As in PostgreSQL, TRUNCATE takes the rows from older snapshots too. It
+ * normally waits for those that have read them. One that it has passed must not
+ * see two sets of rows. */
 static bool
-finds_empty(struct gw_stmt *s, const struct cl_table *t)
+may_find_empty(const struct gw_stmt *s, const struct cl_table *t)
+{
+	const struct gw_snapshot *snap = s->snapshot;
+
+	return cl_table_was_truncated(t) && !snap->past && snap->catalog &&
+	       cl_catalog_cluster(snap->catalog)->level >=
+		   CL_FEATURE_LOCK_RULES &&
+	       !gw_uses_needs_unread(s) &&
+	       !(id_read(snap, t) && gw_uses_earlier(s, cl_table_oid(t)) &&
+		   !mutate("read_table_found_empty"));
+}
+
+/* Whether the table was created after the snapshot, and so were all its rows.
+ * The copy of a rewrite gets rows before its transaction commits. */
+static struct err *
+is_newer(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool *newer)
+{
+	const struct gw_snapshot *snap = s->snapshot;
+	struct str row = STR_NONE;
+	struct buf key;
+
+	*newer = false;
+	if (snap->past || !snap->catalog ||
+	    cl_table_by_oid(snap->catalog, cl_table_oid(t)))
+		return NULL;
+	buf_init(&key, a);
+	cl_object_key(&key, CL_TABLE, t->id);
+	TRY(read_then(s, a, t, buf_view(&key), &row));
+	TRY(gw_snapshot_load_definitions(s, a));
+	*newer =
+	    !row.len && !cl_table_by_oid(snap->definitions, cl_table_oid(t));
+	return NULL;
+}
+
+/* For a table that had another id at the time of the snapshot, or none. It
+ * succeeds if the table is to appear empty. */
+static struct err *
+check_new_id(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 {
 	struct gw_snapshot *snap = s->snapshot;
+	bool newer;
 
-	if (snap->emptied && map_get(snap->emptied, MAP_KEY(&t->id)))
-		return true;
-	if (snap->travels || !cl_table_was_truncated(t) ||
-	    !gw_has_level(s, CL_FEATURE_LOCK_RULES) ||
-	    !gw_uses_only_above(s, t))
-		return false;
-	if (!snap->emptied)
-		snap->emptied = map_new(snap->arena);
-	map_put(snap->emptied, MAP_KEY(&t->id), snap);
-	return true;
+	if (id_read(snap, t) == t->id)
+		return NULL;
+	if (may_find_empty(s, t)) {
+		snap->finds_empty = true;
+		return NULL;
+	}
+	TRY(is_newer(s, a, t, &newer));
+	return newer ? NULL
+		     : too_old(a, t, "The table was truncated or rewritten");
+}
+
+/* For a table whose catalog row is newer than the snapshot. */
+static struct err *
+check_changed(struct gw_stmt *s, struct arena *a, const struct sql_read *what,
+    const struct cl_table *t, enum own_change change)
+{
+	const struct gw_snapshot *snap = s->snapshot;
+	const struct cl_catalog *names;
+	const struct cl_object *then;
+	/* Such a table has lost no rows. If it is newer than the snapshot, it
+	 * is empty, as in PostgreSQL. */
+	bool first_id = cl_table_oid(t) == t->id;
+
+	if (snap->past && !snap->travels)
+		TRY(gw_snapshot_load_definitions(s, a));
+	if (t->losses && !mutate("snapshot_of_loss")) {
+		TRY(object_then(s, a, t, &then));
+		if (then->deleted || then->u.table.losses != t->losses)
+			return gw_snapshot_before_repair(a, t);
+	}
+	if (!first_id || snap->travels) {
+		TRY(object_then(s, a, t, &then));
+		if (first_id && (then->deleted || then->unnamed))
+			return too_old(a, t, "The table was created");
+		if (then->deleted || then->unnamed)
+			TRY(check_new_id(s, a, t));
+		else if (snap->travels)
+			return check_columns(a, what, t, &then->u.table);
+	}
+	names = snap->definitions ? snap->definitions : snap->catalog;
+	return names && change == OWN_NONE ? check_names(names, a, what, t)
+					   : NULL;
 }
 
 struct err *
 gw_snapshot_check_table(
     struct gw_stmt *s, struct arena *a, const struct sql_read *what, bool *own)
 {
-	const struct gw_snapshot *snap = s->snapshot;
 	const struct cl_index *index = what->table->index;
 	uint32_t id = index ? index->table : what->table->id;
-	const struct cl_object *o = cl_find(s->catalog, CL_TABLE, id), *then;
-	const struct cl_catalog *names;
-	enum own_change change;
-	bool first_id;
+	const struct cl_object *o = cl_find(s->catalog, CL_TABLE, id);
 
 	*own = false;
-	if (!o || o->stamp <= snap->kept.stamp || mutate("replaced_table_read"))
+	if (!o || mutate("replaced_table_read"))
 		return NULL;
-	change = own_change(s, id);
-	*own = change == OWN_CREATED;
-	if (*own)
-		return NULL;
-	if (snap->past && !snap->travels)
-		TRY(gw_snapshot_load_definitions(s, a));
-	/* A table that still has its first id has lost no rows. If it is newer
-	 * than the snapshot, it is empty, as in PostgreSQL. */
-	first_id = cl_table_oid(&o->u.table) == id;
-	if (o->u.table.losses && !mutate("snapshot_of_loss")) {
-		TRY(object_then(s, a, &o->u.table, &then));
-		if (then->deleted || then->u.table.losses != o->u.table.losses)
-			return gw_snapshot_before_repair(a, &o->u.table);
-	}
-	if (!first_id || snap->travels) {
-		TRY(object_then(s, a, &o->u.table, &then));
-		/* It gets its name when the transaction that fills it commits.
-		 */
-		if ((then->deleted || then->unnamed) &&
-		    finds_empty(s, &o->u.table))
+	if (o->stamp > s->snapshot->kept.stamp) {
+		enum own_change change = own_change(s, id);
+
+		*own = change == OWN_CREATED;
+		if (*own)
 			return NULL;
-		if (then->deleted || then->unnamed)
-			return too_old(a, &o->u.table,
-			    first_id ? "The table was created"
-				     : "The table was truncated or rewritten");
-		if (snap->travels)
-			return check_columns(
-			    a, what, &o->u.table, &then->u.table);
+		TRY(check_changed(s, a, what, &o->u.table, change));
 	}
-	names = snap->definitions ? snap->definitions : snap->catalog;
-	return names && change == OWN_NONE
-		   ? check_names(names, a, what, &o->u.table)
-		   : NULL;
+	note_read(s->snapshot, &o->u.table);
+	return NULL;
+}
+
+struct err *
+gw_snapshot_of_table(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, cl_stamp *stamp, bool *lost)
+{
+	const struct sql_read what = {.table = t, .in_snapshot = true};
+	struct gw_as_of as_of;
+	struct err *e = gw_snapshot_read(s, a, &what, NULL, &as_of);
+
+	*lost = e && err_is(e, ERRCODE_SNAPSHOT_TOO_OLD);
+	*stamp = *lost ? s->snapshot->kept.stamp : as_of.snapshot;
+	return *lost ? NULL : e;
 }

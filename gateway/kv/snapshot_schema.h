@@ -11,13 +11,17 @@
 bool gw_snapshot_has_index(void *stmt, const struct cl_index *index);
 
 /* Checks a table before it is read at a lasting snapshot that has its stamp.
- * 72000 if the table was truncated or rewritten later, or if its name or that
- * of a requested column meant something else then. A truncated partition is
- * empty instead if the block has used only its ancestors. Sets *own if the
- * transaction itself made the table, whose newest rows are then read. May
- * yield. */
+ * 72000 if the table was rewritten later, or if its name or that of a requested
+ * column meant something else then. A table that was truncated later is empty,
+ * unless the block needs its former rows. Sets *own if the transaction itself
+ * made the table, whose newest rows are then read. May yield. */
 struct err *gw_snapshot_check_table(
     struct gw_stmt *s, struct arena *a, const struct sql_read *what, bool *own);
+/* The same for a write or a constraint check, which works on the newest rows.
+ * *stamp is the one above which they count as changed, or 0 for the
+ * transaction's own table. *lost takes the place of 72000. */
+struct err *gw_snapshot_of_table(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, cl_stamp *stamp, bool *lost);
 /* The error for a snapshot in which the table had lost shards (72000). */
 struct err *gw_snapshot_before_repair(
     struct arena *a, const struct cl_table *t);

@@ -831,8 +831,13 @@ give_up_if_changed(struct get *g)
 {
 	struct sql_get_req plain = {.table = g->what->table};
 	struct sql_row row = {0};
-	bool found;
+	cl_stamp snapshot;
+	bool found, lost;
 
+	TRY(gw_snapshot_of_table(
+	    g->src->stmt, g->arena, plain.table, &snapshot, &lost));
+	if (lost && !g->what->in_snapshot)
+		return NULL;
 	TRY(gw_source_get(
 	    &g->src->base, g->arena, &plain, g->keys, 1, &row, &found));
 	if (found && row.stamp <= g->src->stmt->snapshot->kept.stamp)
@@ -1040,11 +1045,15 @@ compare_with_snapshot(const struct get *g)
 	struct sql_get_req then = *what;
 	bool skips =
 	    what->lock.wait == SQL_ROW_SKIP || what->lock.wait == SQL_ROW_PEEK;
+	struct gw_stmt *s = g->src->stmt;
 	struct gw_as_of as_of;
+	bool lost;
 
-	then.in_snapshot = true;
 	then.lock.strength = SQL_ROW_FREE;
-	TRY(gw_snapshot_read(g->src->stmt, g->arena, &then.read, NULL, &as_of));
+	TRY(what->in_snapshot
+		? gw_snapshot_read(s, g->arena, &then.read, NULL, &as_of)
+		: gw_snapshot_of_table(
+		      s, g->arena, what->table, &as_of.snapshot, &lost));
 	for (size_t i = 0; as_of.snapshot && i < g->n; i++) {
 		if (g->found[i] ? g->rows[i].stamp <= as_of.snapshot
 				: skips || !what->in_snapshot)

@@ -18,9 +18,10 @@ enum gw_use {
 	 * locked the relation, so no node knows it. */
 	GW_HAS_ONLY_READ = 32,
 	GW_MAY_READ_AGAIN = 64, /* a block reads it without a table lock */
-	/* Has written it in a snapshot, or has removed a key of it and the
-	 * letter has this bit for a child too. Release 0.5.0 sends this value
-	 * with another meaning, so it counts only from CL_FEATURE_KEY_HOLDS on.
+	/* Has written it in a snapshot that `needs_unread`, or has removed a
+	 * key of it and the letter has this bit for a child too. Release 0.5.0
+	 * sends this value with another meaning, so it counts only from
+	 * CL_FEATURE_KEY_HOLDS on.
 	 */
 	GW_NEEDS_PARTNER = 128,
 	GW_WRITES_UNLOCKED = 256, /* by COPY, or in a block without a key */

@@ -349,26 +349,33 @@ is_of_earlier_statement(const struct gw_uses *u, const struct access *x)
 	return x->first_portal && x->first_statement != u->statement;
 }
 
+static bool
+is_earlier(const struct gw_uses *u, const struct access *x)
+{
+	return x->first_portal && x->first_portal != u->portal;
+}
+
 bool
-gw_uses_only_above(const struct gw_stmt *s, const struct cl_table *t)
+gw_uses_earlier(const struct gw_stmt *s, uint32_t oid)
 {
 	struct gw_uses *u = s->view ? s->view->uses : NULL;
+	const struct use *x = u ? use_of(u, oid) : NULL;
 
-	if (!u || u->session->needs_siblings(u->arg) ||
-	    is_of_earlier_statement(u, &use_of(u, cl_table_oid(t))->read))
-		return false;
-	for (uint32_t i = 0; i < u->n; i++) {
-		const struct use *x = &u->items[i];
-		const struct cl_table *above =
-		    cl_table_by_oid(s->catalog, x->oid);
+	return x && (is_earlier(u, &x->read) || is_earlier(u, &x->write));
+}
 
-		if (above && above->id != t->id &&
-		    (is_of_earlier_statement(u, &x->read) ||
-			is_of_earlier_statement(u, &x->write)) &&
-		    cl_descends_from(s->catalog, t, above))
-			return true;
-	}
-	return false;
+static bool
+needs_unread(const struct gw_uses *u)
+{
+	return u->in_snapshot && u->session->needs_unread(u->arg);
+}
+
+bool
+gw_uses_needs_unread(const struct gw_stmt *s)
+{
+	const struct gw_uses *u = s->view ? s->view->uses : NULL;
+
+	return !u || u->session->needs_unread(u->arg);
 }
 
 uint64_t
@@ -395,12 +402,6 @@ gw_uses_wanted(const struct cl_users_get *m, uint32_t oid)
 	return 0;
 }
 
-static bool
-is_earlier(const struct gw_uses *u, const struct access *x)
-{
-	return x->first_portal && x->first_portal != u->portal;
-}
-
 /* Returns the uses that outlast the running statement. */
 static unsigned
 lasting_uses(const struct gw_uses *u, const struct use *x)
@@ -419,7 +420,7 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 	if (!uses || !u->in_snapshot)
 		return uses;
 	return uses | GW_IN_SNAPSHOT |
-	       (u->session->needs_siblings(u->arg) ? GW_TAKES_ROWS_BELOW : 0);
+	       (needs_unread(u) ? GW_TAKES_ROWS_BELOW : 0);
 }
 
 /* Whether the letter passes the transactions that only lock rows. */
@@ -435,7 +436,7 @@ needs_partner(const struct gw_uses *u, const struct use *x,
 {
 	return wanted & GW_NEEDS_PARTNER &&
 	       gw_level(u->worker) >= CL_FEATURE_KEY_HOLDS &&
-	       ((x->write.first_portal && u->in_snapshot) ||
+	       ((x->write.first_portal && needs_unread(u)) ||
 		   (x->removal.first_portal &&
 		       gw_letter_replaces_child(u->worker, m, x->oid) &&
 		       !mutate("key_removal_unawaited")));
@@ -452,7 +453,7 @@ passes_writer(const struct gw_uses *u, const struct use *x,
 		   x->removal.first_statement == u->statement) &&
 	       (x->change.last_statement != u->statement ||
 		   u->session->stays_restartable(u->arg)) &&
-	       gw_letter_spares_partner(u->worker, m, x->oid, u->in_snapshot);
+	       gw_letter_spares_partner(u->worker, m, x->oid, needs_unread(u));
 }
 
 static bool

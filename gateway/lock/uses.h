@@ -28,8 +28,9 @@ struct gw_uses_ops {
 	bool (*can_restart)(void *arg);
 	bool (*waits_early)(void *arg);
 	bool (*stores_type)(void *arg, uint32_t id);
-	/* Whether its snapshot must keep the rows of all partitions. */
-	bool (*needs_siblings)(void *arg);
+	/* Whether its snapshot must also keep the rows of the partitions and
+	 * foreign key partners that it has not read. */
+	bool (*needs_unread)(void *arg);
 	/* Whether the running statement can restart until its last write. */
 	bool (*stays_restartable)(void *arg);
 };
@@ -83,10 +84,11 @@ void gw_uses_back(struct gw_uses *u, uint32_t savepoint);
 /* Returns whether the transaction may go on with the table's new generation,
  * because it has lost no rows of an earlier statement. */
 bool gw_uses_overtaken(const struct gw_stmt *s, uint32_t oid);
-/* Returns whether an earlier statement has used an ancestor of the table, and
- * none has read the table itself. TRUNCATE does not wait for such a user,
- * unless it `needs_siblings`; then this returns false. */
-bool gw_uses_only_above(const struct gw_stmt *s, const struct cl_table *t);
+/* Returns whether an earlier statement has used the relation. One inside the
+ * same routine counts. */
+bool gw_uses_earlier(const struct gw_stmt *s, uint32_t oid);
+/* Returns the session's `needs_unread`; true for a statement without one. */
+bool gw_uses_needs_unread(const struct gw_stmt *s);
 /* Returns 0 during a statement, and else a number that each statement raises.
  */
 uint64_t gw_uses_idle_mark(const struct gw_uses *u);

@@ -189,10 +189,26 @@ compare(struct gw_stmt *s, struct arena *a, struct gw_raw_table t,
 	return NULL;
 }
 
+/* Whether no copy can take the place of `was`, which is `is` for the
+ * transaction.
+ */
+static bool
+stays(const struct gw_stmt *s, const struct cl_table *was,
+    const struct cl_table *is, bool wrote)
+{
+	const struct cl_object *named = cl_find_relation(
+	    gw_view_now(s->view, s->worker), was->schema, was->name);
+
+	return is && (named ? named->id == is->id
+			    : !wrote && !s->pending->loads &&
+				  !s->pending->has_loaded);
+}
+
 /* A table that is discarded must get no further writes either. The
  * transaction's hold stops them once it has been announced. */
 static struct err *
-validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l)
+validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l,
+    bool wrote)
 {
 	const struct cl_table *was =
 	    cl_catalog_table(gw_catalog_now(s->worker->catalog), l->id);
@@ -208,7 +224,7 @@ validate(struct gw_stmt *s, struct arena *a, const struct gw_locked_table *l)
 		return NULL;
 	t = (struct gw_raw_table){was->id, was->placement};
 	name = arena_cstr(a, was->name);
-	if (is && is->schema == was->schema && str_eq(is->name, was->name))
+	if (stays(s, was, is, wrote))
 		TRY(gw_table_lock_confirm(&own, a, l->id, l->mode, &same));
 	else
 		TRY(gw_await_old_writes(&own, a, l->id));
@@ -248,6 +264,6 @@ gw_locked_read_validate(
 	for (const struct gw_locked_table *l = p->locked; l; l = l->next)
 		if (l->read && is_locked(s, l->id) &&
 		    (wrote || p->n_undo || reader_relies(a, env, l)))
-			TRY(validate(s, a, l));
+			TRY(validate(s, a, l, wrote));
 	return NULL;
 }

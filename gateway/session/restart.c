@@ -174,6 +174,20 @@ for_stale_plan(const struct gw_portal *p, const struct restart *r)
 				  : RESTARTS_MAX);
 }
 
+/* A routine of a block's first statement may wait for a rewrite. Only that
+ * statement can take a new snapshot, and the routine's own cannot. */
+static bool
+has_lost_first_snapshot(
+    const struct gw_session *s, const struct restart *r, const struct err *e)
+{
+	const struct gw_snapshot *snap = s->snapshot;
+
+	return !r->had_read && snap && !snap->past &&
+	       err_is(e, ERRCODE_SNAPSHOT_TOO_OLD) &&
+	       cl_catalog_version(snap->catalog) <
+		   gw_catalog_version(s->w->catalog);
+}
+
 /* Returns the first cause that allows a restart. */
 static enum gw_restart_cause
 find_cause(struct gw_portal *p, const struct restart *r, bool gated, bool held)
@@ -239,6 +253,7 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 	if (r->resumed)
 		return give_up(p, stmt, e);
 	recheck_error(p, r, e);
+	stmt->stale |= has_lost_first_snapshot(s, r, e);
 	/* Other sessions may move rows back to the locked keys. The statement
 	 * has waited its turn, so its pause does not grow. */
 	if (sql_is_vanished(e)) {

@@ -4,6 +4,7 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
 #include "gateway/session/activity.h"
@@ -196,17 +197,20 @@ stores_type(void *arg, uint32_t id)
 	return gw_temp_stores_type(gw_session_of(arg)->temp, id);
 }
 
-/* An empty partition would break serializability, and change the answers that a
- * program of release 0.5.0 gets. */
+/* A program of release 0.5.0 expects those rows, and an importer probably
+ * copies them. An empty table is serializable only if COMMIT validates the
+ * reads. */
 static bool
-needs_siblings(void *arg)
+needs_unread(void *arg)
 {
 	const struct gw_session *s = gw_session_of(arg);
 	uint32_t level = gw_settings_derived(s->settings)->compat_level;
 
 	return (level && level < CL_FEATURE_LOCK_RULES) ||
-	       strcmp(gw_setting_get(s->settings, "transaction_isolation"),
-		   "serializable") == 0;
+	       (s->snapshot && s->snapshot->past) ||
+	       (gw_settings_derived(s->settings)->read_only && !s->reads &&
+		   strcmp(gw_setting_get(s->settings, "transaction_isolation"),
+		       "serializable") == 0);
 }
 
 /* Whether the statement may have a lasting effect before its last write. */
@@ -237,7 +241,7 @@ void
 gw_session_uses_open(struct gw_session *s)
 {
 	static const struct gw_uses_ops ops = {has_cursor_on, has_pruned,
-	    can_restart, waits_early, stores_type, needs_siblings,
+	    can_restart, waits_early, stores_type, needs_unread,
 	    stays_restartable};
 
 	s->relations = gw_pending_view(s->pending)->uses =

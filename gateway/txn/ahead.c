@@ -115,14 +115,10 @@ gw_ahead_get(struct sql_source *s, struct arena *a,
 
 	if (!gw_ahead_knows(src->stmt, what, keys, n))
 		return gw_source_get(s, a, what, keys, n, rows, found);
-	if (is_compared(src->stmt, what)) {
-		struct sql_read then = what->read;
-
-		/* The table may have been replaced since the snapshot. */
-		then.in_snapshot = true;
+	/* The table may have been replaced since the snapshot. */
+	if (is_compared(src->stmt, what))
 		TRY(gw_snapshot_read(
-		    src->stmt, a, &then, NULL, &(struct gw_as_of){0}));
-	}
+		    src->stmt, a, &what->read, NULL, &(struct gw_as_of){0}));
 	for (size_t i = 0; i < n; i++) {
 		struct gw_row_in in = {.what = &what->read,
 		    .key = keys[i],

@@ -1,7 +1,6 @@
 #include "gateway/txn/conflict.h"
 
 #include "cluster/row.h"
-#include "expr/index.h"
 #include "gateway/kv/forward.h"
 #include "gateway/kv/key_share.h"
 #include "gateway/kv/snapshot.h"
@@ -141,58 +140,22 @@ gw_conflict_unlocked(struct sql_source *s)
 	return contended;
 }
 
-/* Gives the stamp as of which the block reads t, or 0 if there is none. */
+/* Gives the stamp as of which the block reads t, or 0 if there is none. A check
+ * needs only the newest rows of a table that the snapshot has lost. */
 static struct err *
 snapshot_of(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t, cl_stamp *out)
 {
-	const struct sql_read what = {.table = t, .in_snapshot = true};
-	struct gw_as_of as_of;
+	bool lost;
 
 	*out = 0;
 	if (!s->snapshot || !s->snapshot->lasting ||
 	    (t->index && !gw_snapshot_has_index(s, t->index)))
 		return NULL;
-	TRY(gw_snapshot_read(s, a, &what, NULL, &as_of));
-	*out = as_of.snapshot;
+	TRY(gw_snapshot_of_table(s, a, t, out, &lost));
+	if (lost)
+		*out = 0;
 	return NULL;
-}
-
-/* An index that was rebuilt after the snapshot has no entries in it. So this
- * checks that the entry's present owner had the same value then. */
-static struct err *
-check_owner(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *entries, struct str key)
-{
-	const struct cl_index *x = entries->index;
-	const struct cl_table *t = cl_catalog_table(os->env->catalog, x->table);
-	uint32_t ids[CL_INDEX_COLUMNS_MAX], owner = entries->n_columns;
-	const struct sql_get_req now = {
-	    .table = entries, .columns = &owner, .n_columns = 1};
-	const struct sql_get_req then = {.table = t,
-	    .columns = ids,
-	    .n_columns = x->n_columns,
-	    .in_snapshot = true};
-	struct val *vals = NEW_N(a, struct val, t->n_columns);
-	struct sql_source *src = os->cluster;
-	struct sql_row entry = {0}, row = {0};
-	struct ex_index *open;
-	struct ex_entry was;
-	bool found;
-
-	for (uint32_t i = 0; i < x->n_columns; i++)
-		ids[i] = x->columns[i].column;
-	TRY(src->ops->get(src, a, &now, &key, 1, &entry, &found));
-	if (found)
-		TRY(src->ops->get(
-		    src, a, &then, &entry.vals[0].u.s, 1, &row, &found));
-	if (!found)
-		return gw_reads_changed(a);
-	for (uint32_t i = 0; i < x->n_columns; i++)
-		vals[cl_table_column_id(t, ids[i]) - t->columns] = row.vals[i];
-	TRY(ex_index_open(a, t, x, &open));
-	TRY(ex_index_entry(a, open, vals, row.key, &was));
-	return was.in && str_eq(was.key, key) ? NULL : gw_reads_changed(a);
 }
 
 /* Returns 40001 if another row has taken the parent's primary key. The number
@@ -244,11 +207,7 @@ compare_parents(struct gw_overlay_source *os, struct arena *a,
 			return gw_reads_changed(a);
 		if (!then[i] && check->lock.admits_newer)
 			continue;
-		if (found[at[i]] && !then[i] && t->index &&
-		    !gw_snapshot_has_index(os->src.stmt, t->index))
-			TRY(check_owner(os, a, t, changed[i]));
-		else
-			found[at[i]] = then[i];
+		found[at[i]] = then[i];
 		/* A parent in the write buffer has passed this check before. */
 		if (!then[i] || gw_overlay_any(os->overlay, t->id, changed[i]))
 			continue;

@@ -991,7 +991,7 @@ gw_reads_verify(struct gw_reads *r, struct gw_stmt *s, struct arena *a)
 	bool same;
 
 	/* One row was read at one moment. */
-	if (only_rows(r) && r->n_rows <= 1)
+	if (only_rows(r) && r->n_rows <= 1 && !r->snapshot)
 		return NULL;
 	s->as_role = 0;
 	s->consistency = CL_QUORUM;

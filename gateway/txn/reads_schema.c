@@ -88,7 +88,16 @@ has_same_tree(const struct cl_catalog *then, const struct cl_catalog *now,
 		   cl_partitions_stamp(now, t->id);
 }
 
-/* No read has covered the rows of such a table. */
+static const struct cl_table *
+predecessor(const struct cl_catalog *then, const struct cl_table *t)
+{
+	const struct cl_table *was = cl_catalog_table(then, t->id);
+
+	return was ? was : cl_table_by_oid(then, cl_table_oid(t));
+}
+
+/* No read has covered the rows of such a table. One that only has a new id
+ * fails the validation of its rows, if any were read. */
 static bool
 has_new_descendant(const struct gw_stmt *s, struct arena *a,
     const struct cl_catalog *then, const struct cl_catalog *now,
@@ -101,7 +110,7 @@ has_new_descendant(const struct gw_stmt *s, struct arena *a,
 		return false;
 	all = cl_descendants(a, now, t, &n);
 	for (uint32_t i = 1; i < n; i++) {
-		const struct cl_table *was = cl_catalog_table(then, all[i]->id);
+		const struct cl_table *was = predecessor(then, all[i]);
 		const struct cl_partitioning *p = &all[i]->partitioning;
 
 		if ((!cl_descends_from(then, was, root) ||
@@ -263,7 +272,7 @@ tree_has_grown(struct arena *a, const struct cl_catalog *then,
 	all = sql_part_tables(a, now, t, &n);
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_partitioning *p = &all[i]->partitioning;
-		const struct cl_table *was = cl_catalog_table(then, all[i]->id);
+		const struct cl_table *was = predecessor(then, all[i]);
 
 		if (p->parent &&
 		    (!was || was->partitioning.parent != p->parent ||
@@ -271,6 +280,24 @@ tree_has_grown(struct arena *a, const struct cl_catalog *then,
 			return true;
 	}
 	return false;
+}
+
+struct err *
+gw_reads_verify_now(struct gw_reads *r, struct gw_stmt *s, struct arena *a)
+{
+	struct gw_snapshot *own = s->snapshot;
+	struct err *e;
+
+	r->stmt = s;
+	s->snapshot = gw_snapshot_new(a, s->worker);
+	s->snapshot->uncapped = true;
+	e = gw_reads_full(r) ? gw_reads_changed(a)
+			     : gw_snapshot_take(s->snapshot, s, a, 0);
+	if (!e)
+		e = gw_reads_verify(r, s, a);
+	gw_snapshot_unref(s->snapshot);
+	s->snapshot = own;
+	return e;
 }
 
 bool

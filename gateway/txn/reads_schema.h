@@ -17,6 +17,11 @@ void gw_reads_note_tables(struct gw_reads *r, const struct cl_catalog *c,
  * tables and columns. */
 bool gw_reads_same_names(
     const struct gw_reads *r, const struct gw_stmt *s, struct arena *a);
+/* For a transaction without writes that has found a truncated table empty, and
+ * so cannot be ordered at its snapshot. Fails with 40001 unless its reads hold
+ * in a new one. Yields. */
+struct err *gw_reads_verify_now(
+    struct gw_reads *r, struct gw_stmt *s, struct arena *a);
 /* Whether the statement's transaction has created or changed the table. */
 bool gw_is_own_change(const struct gw_stmt *s, struct arena *a, uint32_t table);
 /* The transaction has undone schema changes between these stored catalogs. A

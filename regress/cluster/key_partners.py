@@ -2,6 +2,7 @@
 """A schema change lets the writers of its table's foreign key partners pass, unless
 they check the key. They are on another gateway here."""
 import io
+import itertools
 import os
 import threading
 
@@ -16,6 +17,8 @@ SCHEMA = """
         other int constraint fk references other on delete cascade);
     insert into other values (1, 0), (2, 0); insert into child values (1, 0, 1)"""
 PARENT_REWRITE = "alter table other alter v type bigint"
+LEVELS = "begin isolation level repeatable read;", "begin isolation level serializable;"
+SNAPSHOT_11 = LEVELS[0] + "set local skaidb.compatibility_level = 11;"
 
 
 def fresh():
@@ -43,7 +46,7 @@ def a_replaced_child_stops_only_the_removal_of_parents():
 @claim
 def a_rewrite_of_a_child_waits_for_transactions_that_need_its_rows():
     for first in ("begin; delete from other where id = 2",
-                  "begin isolation level repeatable read; update other set v = 1"):
+                  SNAPSHOT_11 + "update other set v = 1"):
         owner, writer = fresh(), Session()
         writer.cur.execute(first)
         done = owner.blocked("vacuum full child", writer)
@@ -94,12 +97,41 @@ def a_change_of_the_key_or_a_unique_parent_key_stops_the_children():
 
 
 @claim
-def a_rewrite_of_a_parent_waits_for_the_snapshots_that_write_a_child():
+def a_rewrite_of_a_parent_waits_for_older_programs_that_write_a_child():
     owner = fresh()
-    writer = Session("begin isolation level repeatable read; update child set v = 1")
+    writer = Session(SNAPSHOT_11 + "update child set v = 1")
     done = owner.blocked(PARENT_REWRITE, writer)
-    equal((writer.run("insert into child values (2, 0, 2); commit"), done.result()),
-          (None, None))
+    equal((writer.run("select id from other order by 1"), writer.run("commit"),
+           done.result()), ([(1,), (2,)], None, None))
+
+
+@claim
+def a_snapshot_checks_its_keys_in_a_rewritten_parent():
+    for begin, timing, (key, wanted) in itertools.product(
+            LEVELS, ("", "initially deferred"), ((1, None), (2, "23503"))):
+        owner = fresh()
+        owner.cur.execute("alter table child alter constraint fk deferrable " + timing)
+        writer = Session(begin + "update child set v = 1")
+        owner.cur.execute(PARENT_REWRITE + "; delete from other where id = 2")
+        equal(writer.run(f"insert into child values (2, 0, {key}); commit"), wanted,
+              (begin, timing))
+        writer.run("rollback")
+        equal(owner.run("select count(*) from child"), [(1 if wanted else 2,)])
+
+
+@claim
+def a_snapshot_finds_the_children_in_a_replaced_table():
+    for begin, change, (key, wanted) in itertools.product(
+            LEVELS, ("vacuum full child",
+                     "truncate child; insert into child values (1, 0, 1)"),
+            ((2, None), (1, "40001"))):
+        owner = fresh()
+        writer = Session(begin + "update other set v = 1")
+        owner.cur.execute(change)
+        equal(writer.run(f"delete from other where id = {key}; commit"), wanted,
+              (begin, change))
+        writer.run("rollback")
+        equal(owner.run("select id from child"), [(1,)])
 
 
 @claim

@@ -223,18 +223,17 @@ def schema_changes_give_no_wrong_answer():
     for sql in ("create index on indexed ((cents + tag))",
                 "create unique index on indexed ((id + tag))",
                 "create table newer as select 1 as id",
+                "alter table newer add primary key (id)",
                 "truncate emptied",
                 "alter table rewritten alter cents type numeric"):
         cluster.query(sql, gateway=1)
     equal(rows(cur, "select * from newer"), [])
     equal(rows(cur, "execute by_sum"), [(4,)])
     equal(rows(cur, "select id from indexed where id + tag = 8"), [(4,)])
-    for sql in ("select count(*) from emptied", "select from rewritten where tag = 1"):
-        cur.execute("savepoint s")
-        e = error(cur, sql)
-        equal(e.pgcode, "72000", str(e))
-        check("truncated or rewritten" in e.diag.message_detail, str(e))
-        cur.execute("rollback to s")
+    equal(rows(cur, "select * from emptied"), [])
+    e = error(cur, "select from rewritten where tag = 1")
+    equal(e.pgcode, "72000", str(e))
+    check("truncated or rewritten" in e.diag.message_detail, str(e))
 
 
 @claim

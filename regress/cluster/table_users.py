@@ -548,10 +548,11 @@ def a_reader_beyond_its_timeout_fails_rather_than_read_a_truncated_table():
 def truncate_passes_the_users_of_other_partitions():
     pruned = "select * from tree where k = 1"
     begin = "begin isolation level repeatable read;"
-    owner, user = fresh(), Session(begin + pruned)
-    equal(owner.run("truncate leaf2; insert into leaf2 values (2)"), None)
-    equal([user.run(sql) for sql in ("table tree", "table leaf2", "commit")],
-          [[(1,)], [], None])
+    for first, end in (begin, None), ("begin isolation level serializable;", "40001"):
+        owner, user = fresh(), Session(first + pruned)
+        equal(owner.run("truncate leaf2; insert into leaf2 values (2)"), None)
+        equal([user.run(sql) for sql in ("table tree", "table leaf2", "commit")],
+              [[(1,)], [], end])
     for strict in ("begin isolation level serializable read only;",
                    begin + "set local skaidb.compatibility_level = 11;"):
         user.run(strict + pruned)

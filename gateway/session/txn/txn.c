@@ -611,8 +611,12 @@ commit_writes(struct gw_session *s, struct gw_portal *p, bool *open)
 			  : gw_commit_parts_reading(
 				&p->stmt, a, &p->env, s->overlay, reads, &c));
 		*open = !reads;
-		if (s->snapshot && !c.n)
+		if (s->snapshot && !c.n) {
+			if (reads && s->snapshot->finds_empty &&
+			    !mutate("empty_table_unvalidated"))
+				TRY(gw_reads_verify_now(reads, &p->stmt, a));
 			break;
+		}
 		if (full)
 			TRY(read_too_much(s, p, c.n > 0));
 		else if (reads && !c.n)

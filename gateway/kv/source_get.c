@@ -1155,6 +1155,8 @@ gw_source_get(struct sql_source *s, struct arena *a,
 		TRY(gw_confirm_assumed(src->stmt->ops, a));
 	if (g.locks && n && (waits || what->lock.wait == SQL_ROW_SKIP))
 		TRY(gw_table_yield_to_hold(src->stmt, a, what));
+	if (g.locks && n && waits)
+		TRY(gw_table_before_entry(src->stmt, a, what));
 	if (keeps_locks(&g))
 		TRY(gw_table_register_child(src->stmt, a, what->table->id));
 	if (src->early && !g.locks && n == 1)

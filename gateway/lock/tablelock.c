@@ -848,23 +848,61 @@ gw_table_write_may_wait(const struct gw_stmt *s, const struct cl_table *t)
 	       may_meet_lock(s, t);
 }
 
+/* Takes ROW EXCLUSIVE at the node in *member, if any, as note_writer does. */
+static struct err *
+pass_barriers(
+    struct gw_stmt *s, struct arena *a, uint32_t table, uint32_t *member)
+{
+	const struct cl_table_lock m = {.table = table,
+	    .intent = cl_intent_pack((struct cl_intent){
+		table, CL_ROW_EXCLUSIVE, gw_rowlocks_passes(s->locks, table)})};
+
+	return *member ? note_writer(s, a, s->locks, m, member) : NULL;
+}
+
 struct err *
 gw_table_begin_write(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 {
 	struct gw_rowlocks *l = s->locks;
-	struct cl_table_lock m = {.table = t->id};
 	uint32_t member;
 
 	if (!l || !gw_rowlocks_only_locks(l, t->id))
 		return NULL;
 	member = may_meet_lock(s, t) ? gw_rowlocks_any_node(l) : 0;
-	m.intent = cl_intent_pack((struct cl_intent){
-	    t->id, CL_ROW_EXCLUSIVE, gw_rowlocks_passes(l, t->id)});
-	if (member)
-		TRY(note_writer(s, a, l, m, &member));
+	TRY(pass_barriers(s, a, t->id, &member));
 	gw_rowlocks_begin_write(l, t, member);
 	return member ? gw_table_waited(s, a) : NULL;
+}
+
+bool
+gw_table_entry_must_wait(const struct gw_stmt *s, const struct cl_table *t)
+{
+	const struct cl_table *of =
+	    t->index ? cl_catalog_table(s->catalog, t->index->table) : NULL;
+
+	return of && has_session(s) && gw_gates_any(s->view->uses) &&
+	       gw_gates_keep(s->view->uses, cl_table_oid(of),
+		   GW_TO_WRITE_LOCKED | GW_TO_LOAD) &&
+	       !gw_rowlocks_writes_table(s->locks, of->id) &&
+	       gw_has_level(s, CL_FEATURE_LOCKING_CLAUSES);
+}
+
+struct err *
+gw_table_before_entry(
+    struct gw_stmt *s, struct arena *a, const struct sql_get_req *what)
+{
+	uint32_t member;
+
+	if (what->lock.relies || what->lock.strength < SQL_ROW_NO_KEY_UPDATE ||
+	    !gw_table_entry_must_wait(s, what->table))
+		return NULL;
+	member = gw_rowlocks_any_node(s->locks);
+	TRY(pass_barriers(s, a, what->table->index->table, &member));
+	if (!member)
+		return NULL;
+	gw_rowlocks_imply(s->locks, what->table->index->table, CL_ROW_UPDATE);
+	return gw_table_waited(s, a);
 }
 
 struct err *

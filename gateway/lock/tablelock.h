@@ -51,6 +51,15 @@ struct err *gw_table_begin_write(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t);
 /* Returns whether that call would ask a node. */
 bool gw_table_write_may_wait(const struct gw_stmt *s, const struct cl_table *t);
+/* Barriers do not stop the lock of an index entry, which the holder of the
+ * table may need. So this waits for a table lock that a gate shows, before a
+ * get that locks entries for a write. It may fail as gw_table_waited. Needs
+ * s->locks. */
+struct err *gw_table_before_entry(
+    struct gw_stmt *s, struct arena *a, const struct sql_get_req *what);
+/* Returns whether that call would ask a node for entries of t. */
+bool gw_table_entry_must_wait(
+    const struct gw_stmt *s, const struct cl_table *t);
 /* Returns the packed cl_intent for a read of the statement, or 0. */
 uint64_t gw_table_intent(const struct gw_stmt *s, const struct sql_read *what);
 /* Waits until the node, which has refused a read with CL_REFUSE_LOCKED, lets

@@ -7,6 +7,7 @@
 #include "gateway/kv/source_points.h"
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/tablelock.h"
 #include "gateway/txn/exclusion.h"
 #include "gateway/txn/new_parent.h"
 #include "gateway/worker/worker.h"
@@ -265,7 +266,8 @@ gw_ahead_lock(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
 		w.predicted = true;
 	}
 	if (!s->locks || (most < 2 && !overlap) || most > KEYS_MAX ||
-	    !gw_rowlocks_keeps_values(s->locks))
+	    !gw_rowlocks_keeps_values(s->locks) ||
+	    (next->lookup && gw_table_entry_must_wait(s, next->writes->table)))
 		return;
 	for (size_t i = 0; i < next->n_writes; i++)
 		if ((!i ||

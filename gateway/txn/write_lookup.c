@@ -311,6 +311,20 @@ check_seen(const struct writing *wr, const struct sql_write *w, cl_stamp stamp)
 	return found ? NULL : e;
 }
 
+/* The transaction's own row is a duplicate that needs no request. */
+static void
+note_own_duplicate(struct lookup *l, size_t i)
+{
+	struct writing *wr = l->wr;
+	const struct gw_row_change *c;
+
+	if (!wr->os->src.stmt->locks || !fails_if_taken(wr, &wr->w[i]))
+		return;
+	c = change_now(wr, &wr->w[i]);
+	if (c && !gw_change_deletes(c))
+		l->fails = wr->taken[i] = true;
+}
+
 /* Among several rows, an earlier one may be a duplicate by a later index. */
 static bool
 is_moot(const struct lookup *l, const struct sql_write *w)
@@ -343,10 +357,12 @@ look_below(struct lookup *l, struct kind kind)
 		if (wr->w[i].edit < l->first_edit ||
 		    wr->w[i].edit >= l->end_edit ||
 		    (what.table->index && l->outdated[wr->w[i].edit]) ||
-		    is_moot(l, &wr->w[i]) ||
-		    !is_alike(&wr->w[i], &wr->w[from]) ||
-		    !must_look(wr, &wr->w[i]))
+		    is_moot(l, &wr->w[i]) || !is_alike(&wr->w[i], &wr->w[from]))
 			continue;
+		if (!must_look(wr, &wr->w[i])) {
+			note_own_duplicate(l, i);
+			continue;
+		}
 		/* This makes the leader answer, not the row that was kept. */
 		what.lock.relies |= wr->rereads || was_taken(wr, &wr->w[i]) ||
 				    sql_unique_is_guard(&wr->w[i]);

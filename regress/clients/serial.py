@@ -612,7 +612,8 @@ def family(more=""):
     run(c, f"""
         drop table if exists ser_child, ser_parent;
         create table ser_parent (id int primary key, mail text, n int, tag int) {more};
-        create table ser_child (id serial primary key, parent int references ser_parent);
+        create table ser_child (id serial primary key,
+            parent int references ser_parent);
         insert into ser_parent select g, 'm' || g, 0, g from generate_series(1, 500) g;
         create index on ser_parent (tag);
         analyze ser_parent""")

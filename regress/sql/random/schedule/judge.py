@@ -65,7 +65,7 @@ class Verdict:
     def is_promising(self, plan):
         """Once the answers are explained, only a plan that differs before the first
         open claim can help, and its waiting statements must have arrived by then."""
-        if self.best().mismatch:
+        if self.best().mismatch or plan.outlasts == self.open[0].event.tick:
             return True
         tick, events = self.open[0].tick, self.history.events
         changed = [*dict(plan.starts), *plan.first]
@@ -149,6 +149,8 @@ def later_snapshot(plan, block):
 def variations(replay):
     """The plans that differ from that of the replay in one of the allowed ways."""
     plan, mismatch, events = replay.plan, replay.mismatch, replay.history.events
+    for event in replay.early:
+        yield plan._replace(outlasts=event.tick)
     for event, blockers, for_row in replay.passes.values():
         # To pass the writer of a row must not change the statement's own answer.
         if (for_row and mismatch and mismatch.event is event

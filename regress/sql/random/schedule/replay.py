@@ -26,8 +26,10 @@ ORDER = re.compile(r"order by (\w+(?: desc)?)")
 
 # `starts` has pairs of an event's tick and the later tick at which it is sent instead.
 # `first` has the ticks of the events that go first when several can. With `weak`, a
-# transaction that updates rows takes FOR NO KEY UPDATE in place of FOR UPDATE.
-Plan = namedtuple("Plan", "starts first weak", defaults=[frozenset(), (), False])
+# transaction that updates rows takes FOR NO KEY UPDATE in place of FOR UPDATE. If the
+# event at the tick `outlasts` waits, all other transactions roll back.
+Plan = namedtuple("Plan", "starts first weak outlasts",
+                  defaults=[frozenset(), (), False, None])
 # `kind` is "waits", "fails" or "locks".
 Claim = namedtuple("Claim", "tick kind event")
 # `theirs` is PostgreSQL's answer, or a text. The final state has no event.
@@ -59,6 +61,7 @@ class Replay:
         self.current = {}  # by session, the event that waits or has yet to fail
         self.answers, self.confirmed, self.passes = {}, set(), {}
         self.rivals = set()  # events that could have gone before another
+        self.early = []  # events that failed with 40001, and wait here
         self.mismatch = None
         self.undefined = None  # the reason why a mismatch would prove nothing
         server.prepare(schedule)
@@ -196,10 +199,14 @@ class Replay:
                 self.stop_at_cycle(cycles)
             return False
         event = min(due, key=lambda e: (e.session not in cycles, e.arrival))
+        if event.tick == self.plan.outlasts and event.session in self.edges:
+            self.outlast(event)
         if self.could_fail(event):
             self.confirmed.add(Claim(event.ended, "fails", event))
             self.confirmed.update(Claim(tick, "waits", event)
                                   for tick in event.waits if tick >= self.tick)
+        elif event.error == "40001" and event.session in self.edges:
+            self.early.append(event)
         session = event.session
         if session in self.edges:
             self.stepper.cancel(session)
@@ -212,6 +219,20 @@ class Replay:
             self.undefined = "a statement that cannot be undone"
         del self.current[session]
         return True
+
+    def outlast(self, event):
+        """Confirms an error that PostgreSQL gives even if the blockers roll back."""
+        for session in range(PROBE):
+            if session == event.session:
+                continue
+            if session in self.stepper.stopped:
+                self.stepper.cancel(session)
+            if self.server.sessions[session].state != "I":
+                self.server.run(session, "rollback")
+        got = self.stepper.resume(event.session)
+        if got and failure(got) == event.error:
+            self.confirmed.add(Claim(event.ended, "fails", event))
+        self.stop(event, got or "waits")
 
     def stop_at_cycle(self, cycles):
         self.note_passes()

@@ -293,6 +293,7 @@ static const struct field fields[] = {
     [320] = {CL_DATABASE, NUMBER, IN_OBJECT(u.database.kept_level), 0},
     [321] = {COLUMN, TEXT, IN_COLUMN(layouts), 0},
     [322] = {CHECK, FLAG, offsetof(struct cl_check, unfenced), 0},
+    [330] = {CL_INDEX, FLAG, IN_OBJECT(u.index.covering), 0},
 };
 
 /* By feature level: the first tag that needs it. */

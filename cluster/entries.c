@@ -1,7 +1,7 @@
 /* The tables of unique and global indexes' entries.  They are made of index and
  * table whenever a snapshot has another one of either, and are nowhere stored:
  * so placement and schema version cannot part from the table's. */
-#include "cluster/catalog.h"
+#include "cluster/entry_table.h"
 
 /* PostgreSQL's OIDs. */
 #define TYPE_BYTEA   17u
@@ -95,18 +95,22 @@ describe_exclusion(struct cl_table *out)
 }
 
 /* The keys of an entry table are those of its index, which only expr/index.h
- * decodes. Its rows are empty, and their meaning never changes. */
+ * decodes. Its rows are empty, or have a projection (expr/index_cover.h). Their
+ * meaning never changes. */
 static const struct cl_table *
 describe_entry_table(struct cl_table *out)
 {
 	static const uint32_t key[] = {1};
 	static const struct cl_column columns[] = {
-	    {1, {"index key", 9}, TYPE_BYTEA, .typmod = -1}};
+	    {1, {"index key", 9}, TYPE_BYTEA, .typmod = -1},
+	    {CL_PROJECTION_COLUMN, {"projection", 10}, TYPE_BYTEA,
+		.typmod = -1}};
 
 	out->columns = columns;
 	out->pkey = key;
-	out->n_columns = out->n_pkey = out->version = 1;
-	out->next_column = 2;
+	out->n_pkey = out->version = 1;
+	out->n_columns = out->index->covering ? 2 : 1;
+	out->next_column = out->n_columns + 1;
 	out->n_distribute = 0;
 	out->open = false;
 	return out;

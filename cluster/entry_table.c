@@ -4,6 +4,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/journal.h"
 #include "cluster/loss.h"
+#include "cluster/publication.h"
 #include "cluster/shards.h"
 
 /* Adjacent shards tend to have one owner, so a search for different ones jumps.
@@ -67,13 +68,25 @@ cl_index_reads(const struct cl_index *x, uint32_t column)
 }
 
 bool
+cl_index_projects(const struct cl_index *x, uint32_t column)
+{
+	if (!x->covering || !column)
+		return false;
+	for (uint32_t i = 0; i < x->n_columns; i++)
+		if (x->columns[i].column == column)
+			return true;
+	return cl_ids_have(x->include, x->n_include, column);
+}
+
+bool
 cl_entry_tables_read(
     const struct cl_catalog *c, uint32_t table, uint32_t column)
 {
 	const struct cl_entry_table *e;
 
 	for (size_t at = 0; (e = cl_entry_table_each(c, table, &at));)
-		if (cl_index_reads(&e->def, column))
+		if (cl_index_reads(&e->def, column) ||
+		    cl_index_projects(&e->def, column))
 			return true;
 	return false;
 }
@@ -169,6 +182,17 @@ cl_local_index_nodes(const struct cl_catalog *c)
 		   : CL_LOCAL_INDEX_NODES;
 }
 
+uint32_t
+cl_entry_table_nodes(const struct cl_catalog *c, bool covering, bool has)
+{
+	uint32_t nodes = cl_local_index_nodes(c);
+
+	if (covering)
+		nodes -= nodes / 3;
+	/* A table near the limit is not to build and drop them in turn. */
+	return has ? nodes - nodes / 3 : nodes;
+}
+
 bool
 cl_table_is_wider(
     const struct cl_catalog *c, const struct cl_table *t, uint32_t nodes)
@@ -257,7 +281,8 @@ cl_index_names_owners(const struct cl_index *x)
 /* Keys that depend on a library are left out: a gateway with another version of
  * it could no longer write the table. So under a language's order an entry
  * table has plain values, and serves only lookups of those. A primary key may
- * serve them already, or with `own_entries` the index's own entry rows. */
+ * serve them already, or with `own_entries` the index's own entry rows, which
+ * have no projections. */
 static bool
 suits_entry_table(
     const struct cl_table *t, const struct cl_index *x, bool own_entries)
@@ -272,7 +297,8 @@ suits_entry_table(
 			    (own_entries && collated == x->n_columns)))
 		return false;
 	return (!x->method.len || str_eq(x->method, STR("hash"))) &&
-	       !cl_index_follows_rows(t, x) && !cl_index_entries_in_order(t, x);
+	       !cl_index_follows_rows(t, x) &&
+	       (x->covering || !cl_index_entries_in_order(t, x));
 }
 
 /* Whether only the checks of a foreign key use the index, which was created for
@@ -304,14 +330,11 @@ cl_index_wants_entry_table(
 	const struct cl_table *t = cl_catalog_table(c, x->table);
 	const struct cl_placement *p =
 	    t ? cl_catalog_placement(c, t->placement) : NULL;
-	uint32_t nodes = cl_local_index_nodes(c);
+	uint32_t nodes = cl_entry_table_nodes(c, x->covering, has);
 
-	/* A table near the limit is not to build and drop them in turn. */
-	if (has)
-		nodes -= nodes / 3;
 	return p && p->ranged &&
 	       cl_catalog_cluster(c)->level >= CL_FEATURE_ENTRY_TABLES &&
-	       suits_entry_table(t, x, x->entries) &&
+	       suits_entry_table(t, x, x->entries && !x->covering) &&
 	       (!nodes || !is_seldom_read(c, x)) &&
 	       cl_table_is_wider(c, t, nodes);
 }
@@ -350,6 +373,9 @@ cl_entry_table_new(
 		    .inputs = x->inputs,
 		    .where_sql = x->where_sql,
 		    .where = x->where,
+		    .n_include = x->covering ? x->n_include : 0,
+		    .include = x->include,
+		    .covering = x->covering,
 		    .global = true,
 		    .ordered = true}}};
 }

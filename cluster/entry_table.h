@@ -13,6 +13,8 @@
 
 #define CL_LOCAL_INDEX_NODES     5u /* the default of local_index_nodes */
 #define CL_LOCAL_INDEX_NODES_MAX 1000u
+/* The id of the column that only the entry table of a covering index has. */
+#define CL_PROJECTION_COLUMN 2u
 
 const struct cl_entry_table *cl_entry_table_find(
     const struct cl_catalog *c, uint32_t id);
@@ -26,7 +28,10 @@ const struct cl_entry_table *cl_entry_table_of(
 /* Whether a change of the column can change the rows of an entry table. */
 bool cl_entry_tables_read(
     const struct cl_catalog *c, uint32_t table, uint32_t column);
+/* Whether the index's keys depend on the column. */
 bool cl_index_reads(const struct cl_index *x, uint32_t column);
+/* Whether the projections in its entries have it (expr/index_cover.h). */
+bool cl_index_projects(const struct cl_index *x, uint32_t column);
 
 /* Iterates by id over all entry rows of a table: those of its unique, global
  * and exclusion indexes, and its entry tables. *at starts at 0. */
@@ -90,6 +95,10 @@ cl_has_entry_tables(const struct cl_catalog *c, uint32_t table)
 /* ---- which indexes have one ---- */
 
 uint32_t cl_local_index_nodes(const struct cl_catalog *c);
+/* A table on more nodes than this gets entry tables, or keeps those that it
+ * `has`. The limit is lower for `covering` reads, which fetch no rows. */
+uint32_t cl_entry_table_nodes(
+    const struct cl_catalog *c, bool covering, bool has);
 /* Whether more than `nodes` nodes are preferred leaders of the table's rows. */
 bool cl_table_is_wider(
     const struct cl_catalog *c, const struct cl_table *t, uint32_t nodes);

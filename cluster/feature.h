@@ -328,6 +328,8 @@
 #define CL_FEATURE_STORED_LAYOUTS 12u
 /* cl_check.unfenced. */
 #define CL_FEATURE_UNFENCED_CHECKS 12u
+/* cl_index.covering, and the projections in the entries of such an index. */
+#define CL_FEATURE_COVERING_INDEXES 12u
 /* A batch of notifications lists the channels of its sender's open commits. */
 #define CL_FEATURE_ANNOUNCED_CHANNELS 12u
 /* Row locks outlast a failed precondition, and a transaction ends only when the

@@ -7,6 +7,7 @@
 #include "cluster/msg.h"
 #include "expr/exclusion/footprint.h"
 #include "expr/func.h"
+#include "expr/index_cover.h"
 #include "expr/inverted/gist.h"
 #include "expr/property.h"
 #include "expr/table.h"
@@ -471,7 +472,8 @@ ex_index_same_value(const struct val *v, const struct val *w)
 	return val_has_bytes(v->type) ? str_eq(v->u.s, w->u.s)
 	       : v->type == EX_BOOL
 		   ? v->u.b == w->u.b
-		   : v->type != EX_INTERVAL && v->u.i == w->u.i;
+		   : v->type != EX_INTERVAL && v->type != EX_TIMETZ &&
+			 v->u.i == w->u.i;
 }
 
 bool
@@ -519,15 +521,15 @@ put_exclusion_entry(struct arena *a, const struct ex_index *x,
 	return key.len > EX_INDEX_KEY_MAX ? too_long(a, x, key.len) : NULL;
 }
 
-/* The row of an entry table has only its key. */
+/* The row of an entry table, without its projection. */
 static struct err *
 put_key_entry(struct arena *a, const struct ex_index *x, const struct val *vals,
     struct str pk, struct ex_entry *out)
 {
 	struct buf key;
 
-	*out = (struct ex_entry){.vals = NEW(a, struct val)};
-	*out->vals = val_null(EX_BYTEA);
+	*out = (struct ex_entry){.vals = NEW_N(a, struct val, 2)};
+	out->vals[0] = out->vals[1] = val_null(EX_BYTEA);
 	buf_init(&key, a);
 	TRY(put_key(a, x, vals, pk, &key, &out->in));
 	out->key = buf_view(&key);
@@ -585,7 +587,11 @@ ex_index_row_entry(struct arena *a, const struct ex_index *x, struct str pk,
 	struct val *vals;
 
 	TRY(ex_index_read(a, x, pk, row, &vals));
-	return put_row_entry(a, x, vals, pk, out);
+	TRY(put_row_entry(a, x, vals, pk, out));
+	if (x->index->ordered && out->in &&
+	    (row = ex_index_projection(a, x->index, row)).len)
+		out->vals[1] = val_str(EX_BYTEA, row);
+	return NULL;
 }
 
 void

@@ -195,6 +195,16 @@ static const struct sample {
 	 .u.index = {.table = 7,
 	     .state = CL_INDEX_PUBLIC,
 	     .n_columns = 1,
+	     .columns = sampled,
+	     .n_include = 1,
+	     .include = (const uint32_t[]){3},
+	     .covering = true}},
+	"81 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00  16 00 0103  9501 00 "
+	"65  ca02 00  00"},
+    {{.kind = CL_INDEX,
+	 .u.index = {.table = 7,
+	     .state = CL_INDEX_PUBLIC,
+	     .n_columns = 1,
 	     .columns = collated,
 	     .sorts_pkey = true,
 	     .portable_values = true}},
@@ -288,6 +298,8 @@ level_of(const struct cl_object *o)
 	if (o->kind == CL_TYPE && o->u.type.n_checks &&
 	    o->u.type.checks->unfenced)
 		return CL_FEATURE_UNFENCED_CHECKS;
+	if (o->kind == CL_INDEX && o->u.index.covering)
+		return CL_FEATURE_COVERING_INDEXES;
 	if ((o->kind == CL_SCHEMA && o->u.schema.unbound) ||
 	    (o->kind == CL_INDEX && o->u.index.precedes_pkey))
 		return CL_FEATURE_BOUND_DEFINITIONS;

@@ -1,6 +1,8 @@
 #include "expr/index.h"
 
 #include "cluster/msg.h"
+#include "cluster/row.h"
+#include "expr/index_cover.h"
 #include "expr/t/calc.h"
 #include "expr/table.h"
 #include "regress/lib/cu.h"
@@ -337,6 +339,46 @@ an_entry_is_the_value_and_whose_it_is(void)
 	arena_free(a);
 }
 
+/* Returns the columns of the row in an entry table. */
+static const char *
+projected(struct arena *a, const struct cl_index *def, const struct val *vals)
+{
+	struct ex_entry entry;
+	struct buf row, stored;
+
+	buf_init(&row, a);
+	buf_init(&stored, a);
+	MUST(!ex_table_row(a, &table, vals, SIZE_MAX, &row));
+	MUST(!ex_index_row_entry(a, opened(a, &table, def),
+	    pk_of(a, &table, vals[0]), buf_view(&row), &entry));
+	MUST(!ex_table_row(a, def->entries, entry.vals, SIZE_MAX, &stored));
+	return hex(a, str_skip(buf_view(&stored), CL_ROW_HEADER));
+}
+
+static void
+a_covering_entry_has_its_columns_unless_they_are_long(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct cl_index def = index_of(&table, on_name, 1);
+	struct val vals[4] = {
+	    val_int(EX_INT8, 7), text("yz"), text("x"), num(a, "1.50")};
+
+	def.global = def.ordered = def.covering = true;
+	def.include = (const uint32_t[]){2};
+	def.n_include = 1;
+	def.entries = cl_index_entries(a, &table, &def);
+	CHECK_STR(projected(a, &def, vals), "02080a01020602797a03060178");
+	vals[1] = vals[2] = val_null(EX_TEXT);
+	CHECK_STR(projected(a, &def, vals), "02080101");
+	vals[1] = text(arena_printf(a, "%*s", (int)EX_PROJECTION_MAX, ""));
+	CHECK_STR(projected(a, &def, vals), "");
+	def.covering = false;
+	def.entries = cl_index_entries(a, &table, &def);
+	vals[1] = text("yz");
+	CHECK_STR(projected(a, &def, vals), "");
+	arena_free(a);
+}
+
 static void
 an_entry_lies_with_its_row_if_it_can(void)
 {
@@ -411,6 +453,8 @@ CU_MAIN("index",
 	a_value_without_order_is_refused_in_an_open_table},
     {"an_entry_is_the_value_and_whose_it_is",
 	an_entry_is_the_value_and_whose_it_is},
+    {"a_covering_entry_has_its_columns_unless_they_are_long",
+	a_covering_entry_has_its_columns_unless_they_are_long},
     {"an_entry_lies_with_its_row_if_it_can",
 	an_entry_lies_with_its_row_if_it_can},
     {"an_entry_of_an_open_table_has_its_type",

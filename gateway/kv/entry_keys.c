@@ -65,6 +65,13 @@ has_own_entries(const struct gw_stmt *s, const struct cl_catalog *c,
 	       !may_want_nulls(s, t, what);
 }
 
+static bool
+fetches_rows(const struct sql_scan_req *what)
+{
+	return !(what->hints & CL_HINT_INDEX_ONLY) &&
+	       !(what->count_only && !what->filter);
+}
+
 /* Returns the fewest requests: one for each run of shards with wanted entries,
  * and one for the rows of each range. A partition has only its share of those.
  */
@@ -75,8 +82,6 @@ least_requests(const struct cl_catalog *c, const struct cl_table *entries,
 	struct cl_shard_walk w = {cl_shards_of(c, entries->id),
 	    {what->start, what->end}, what->among,
 	    what->among ? what->n_among : 0, false};
-	bool fetches = !(what->hints & CL_HINT_INDEX_ONLY) &&
-		       !(what->count_only && !what->filter);
 	struct cl_shard_run run;
 	uint32_t runs = 0;
 
@@ -89,7 +94,8 @@ least_requests(const struct cl_catalog *c, const struct cl_table *entries,
 	       cl_shard_walk_next(&w, RUN_SHARDS, &run))
 		runs++;
 	return runs + (what->n_among > RANGES_FEW ||
-				  (fetches && !what->table->partitioning.parent)
+				  (fetches_rows(what) &&
+				      !what->table->partitioning.parent)
 			      ? what->n_among
 			      : 1);
 }
@@ -143,6 +149,12 @@ gw_entry_keys_suit(const struct gw_source *src, const struct sql_scan_req *what)
 	requests = least_requests(c, entries, what);
 	if (what->n_places && what->n_places <= requests)
 		return false;
+	/* Without INCLUDE, the index might have no entry rows on so few nodes.
+	 */
+	if (what->index->covering && fetches_rows(what) &&
+	    !cl_index_entries_in_order(what->table, what->index) &&
+	    requests < cl_local_index_nodes(c))
+		requests = cl_local_index_nodes(c);
 	if (!cl_local_index_nodes(c))
 		requests = 0;
 	return (e ? cl_table_is_wider(c, what->table, requests)
@@ -336,6 +348,17 @@ gw_entry_keys_init(struct gw_entry_keys *k, struct gw_source *src,
 		widen_ranges(k);
 }
 
+void
+gw_entry_keys_project(struct gw_entry_keys *k)
+{
+	static const uint32_t column[] = {CL_PROJECTION_COLUMN};
+
+	if (k->owner || !k->what->index->covering)
+		return;
+	k->req.columns = column;
+	k->req.n_columns = 1;
+}
+
 /* If the table or the index is gone too, the local scan will report that. */
 struct err *
 gw_entry_keys_check(struct gw_entry_keys *k, struct err *e)
@@ -379,6 +402,9 @@ decode(struct gw_entry_keys *k, const struct sql_row *entry,
 	struct str rest = entry->key;
 	struct buf b;
 
+	out->projection = k->req.n_columns && !k->owner && !entry->vals->null
+			      ? entry->vals->u.s
+			      : STR_NONE;
 	if (k->unordered && !entry->vals->null) {
 		out->order = out->pk = entry->vals->u.s;
 		return NULL;

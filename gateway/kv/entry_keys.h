@@ -7,8 +7,9 @@
 #include "gateway/kv/source_int.h"
 
 struct gw_index_key {
-	struct str order; /* the index's columns, and then ... */
-	struct str pk;    /* ... this */
+	struct str order;      /* the index's columns, and then ... */
+	struct str pk;         /* ... this */
+	struct str projection; /* if it was asked for, and the entry has one */
 };
 
 struct gw_entry_keys {
@@ -44,6 +45,8 @@ bool gw_names_outdated_index(
 /* Sets k->req, right after gw_entry_keys_suit. */
 void gw_entry_keys_init(struct gw_entry_keys *k, struct gw_source *src,
     struct arena *a, const struct sql_scan_req *what);
+/* Asks for the projections too, if the entry rows have any. */
+void gw_entry_keys_project(struct gw_entry_keys *k);
 /* Starts to read up to `most` keys, in order. */
 struct err *gw_entry_keys_open(struct gw_entry_keys *k, uint64_t most);
 /* Returns the next key in k->arena, unless it sets `ended` or `unable`. */

@@ -8,6 +8,8 @@
 #include "cluster/oid.h"
 #include "cluster/shape.h"
 #include "expr/index.h"
+#include "expr/index_cover.h"
+#include "expr/table.h"
 #include "gateway/kv/committed.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/worker/retry.h"
@@ -151,6 +153,16 @@ struct tally {
 	uint64_t count, sum;
 };
 
+/* Any entry may lack its projection. So they are summed by a hash of the key,
+ * and a bin with such an entry is not compared. */
+#define BINS 4096u
+struct projections {
+	const uint32_t *ids; /* the projected columns, after the key's inputs */
+	uint32_t n;
+	uint64_t balance[BINS];
+	bool incomplete[BINS];
+};
+
 struct comparison {
 	const struct cl_table *table;
 	struct ex_index *keys;
@@ -159,6 +171,7 @@ struct comparison {
 	bool has_owner; /* the last column of an entry is its row's primary key
 			 */
 	struct tally wanted, found;
+	struct projections *projections; /* or NULL */
 };
 
 static void
@@ -169,6 +182,36 @@ count_entry(struct tally *t, struct str key, struct str owner)
 	t->count++;
 	t->sum += XXH3_64bits_withSeed(
 	    key.p, key.len, XXH3_64bits(owner.p, owner.len));
+}
+
+static size_t
+bin_of(struct str key)
+{
+	return XXH3_64bits(key.p, key.len) % BINS;
+}
+
+/* Equal values can be stored in several forms, so they are encoded again. */
+static struct err *
+count_projection(struct comparison *x, struct arena *a, struct str key,
+    const struct val *projected, bool wanted)
+{
+	const struct cl_table *t = x->table;
+	struct projections *p = x->projections;
+	struct val *vals = NEW_N(a, struct val, t->n_columns);
+	struct buf row;
+	uint64_t hash;
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		vals[i] = val_null(t->columns[i].type);
+	for (uint32_t i = 0; i < p->n; i++)
+		vals[cl_table_column_id(t, p->ids[i]) - t->columns] =
+		    projected[i];
+	buf_init(&row, a);
+	TRY(ex_table_row(a, t, vals, SIZE_MAX, &row));
+	hash =
+	    XXH3_64bits_withSeed(row.p, row.len, XXH3_64bits(key.p, key.len));
+	p->balance[bin_of(key)] += wanted ? hash : -hash;
+	return NULL;
 }
 
 static struct err *
@@ -183,21 +226,65 @@ count_wanted(void *arg, struct arena *a, const struct sql_row *row)
 		vals[cl_table_column_id(t, x->inputs[i]) - t->columns] =
 		    row->stored[i];
 	TRY(ex_index_entry(a, x->keys, vals, row->key, &entry));
-	if (entry.in)
-		count_entry(
-		    &x->wanted, entry.key, x->has_owner ? row->key : STR(""));
-	return NULL;
+	if (!entry.in)
+		return NULL;
+	count_entry(&x->wanted, entry.key, x->has_owner ? row->key : STR(""));
+	return x->projections ? count_projection(x, a, entry.key,
+				    row->vals + x->n_inputs, true)
+			      : NULL;
 }
 
 static struct err *
 count_found(void *arg, struct arena *a, const struct sql_row *row)
 {
 	struct comparison *x = arg;
+	struct projections *p = x->projections;
+	struct val *vals;
+	struct str pk;
 
-	(void)a;
 	count_entry(&x->found, row->key,
 	    x->has_owner && !row->vals->null ? row->vals->u.s : STR(""));
-	return NULL;
+	if (!p)
+		return NULL;
+	vals = NEW_N(a, struct val, p->n);
+	if (row->vals->null || !row->vals->u.s.len ||
+	    !ex_index_pk(
+		a, x->table, ex_index_definition(x->keys), row->key, &pk)) {
+		p->incomplete[bin_of(row->key)] = true;
+		return NULL;
+	}
+	TRY(ex_table_read(a, x->table, pk, ex_projection_row(a, row->vals->u.s),
+	    p->ids, p->n, vals));
+	return count_projection(x, a, row->key, vals, false);
+}
+
+/* Adds the projected columns to the request for the table's rows. */
+static struct projections *
+projections_new(
+    struct arena *a, const struct cl_index *def, struct sql_scan_req *rows)
+{
+	struct projections *p = NEW(a, struct projections);
+	uint32_t *ids =
+	    NEW_N(a, uint32_t, rows->n_columns + rows->table->n_columns);
+
+	memcpy(ids, rows->columns, rows->n_columns * sizeof *ids);
+	p->ids = ids + rows->n_columns;
+	for (uint32_t i = 0; i < rows->table->n_columns; i++)
+		if (cl_index_projects(def, rows->table->columns[i].id))
+			ids[rows->n_columns + p->n++] =
+			    rows->table->columns[i].id;
+	rows->columns = ids;
+	rows->n_columns += p->n;
+	return p;
+}
+
+static bool
+projections_agree(const struct projections *p)
+{
+	for (size_t i = 0; p && i < BINS; i++)
+		if (p->balance[i] && !p->incomplete[i])
+			return false;
+	return true;
 }
 
 /* `def` is the index, or the copy in its entry table. */
@@ -206,25 +293,27 @@ check_entry_rows(struct check *c, const struct cl_index *def, cl_stamp since)
 {
 	struct comparison x = {
 	    c->table, .has_owner = !def->ordered && !def->exclusion};
-	const uint32_t owner = def->entries->n_columns;
+	const uint32_t last = def->entries->n_columns;
+	struct sql_scan_req rows = {.table = c->table};
 	struct arena *a = c->read.arena;
 
 	TRY(ex_index_open(a, c->table, def, &x.keys));
 	x.inputs = ex_index_inputs(x.keys, &x.n_inputs);
-	TRY(gw_committed_scan(&c->read,
-	    (struct sql_scan_req){.table = c->table,
-		.columns = x.inputs,
-		.n_columns = x.n_inputs},
-	    since, count_wanted, &x));
+	rows.columns = x.inputs;
+	rows.n_columns = x.n_inputs;
+	if (def->ordered && def->covering)
+		x.projections = projections_new(a, def, &rows);
+	TRY(gw_committed_scan(&c->read, rows, since, count_wanted, &x));
 	/* A backward scan reads the stored rows, not the scan cache. */
 	TRY(gw_committed_scan(&c->read,
 	    (struct sql_scan_req){.table = def->entries,
-		.columns = &owner,
-		.n_columns = x.has_owner,
+		.columns = &last,
+		.n_columns = x.has_owner || x.projections,
 		.ordered = true,
 		.reverse = true},
 	    since, count_found, &x));
-	if (x.found.count == x.wanted.count && x.found.sum == x.wanted.sum)
+	if (x.found.count == x.wanted.count && x.found.sum == x.wanted.sum &&
+	    projections_agree(x.projections))
 		return NULL;
 	return err_hint(
 	    err_detail(damaged(c, a),

@@ -40,6 +40,7 @@ struct gw_entry_scan {
 	struct sql_row *rows;
 	bool *found;
 	uint32_t n, cap, at;
+	uint32_t next_row; /* keys with a projection have no row */
 	struct arena *fetched;
 	uint64_t emitted;
 
@@ -182,8 +183,8 @@ list_candidates(struct gw_entry_scan *x)
 	drop_repeated(x);
 	for (uint32_t i = 0; i < x->n; i++)
 		if (gw_scan_wants(what, x->list[i].pk))
-			x->list[kept++] =
-			    (struct gw_index_key){x->list[i].pk, x->list[i].pk};
+			x->list[kept++] = (struct gw_index_key){
+			    x->list[i].pk, .pk = x->list[i].pk};
 	x->n = kept;
 	return NULL;
 }
@@ -220,15 +221,19 @@ fetch_batch(struct gw_entry_scan *x)
 	const struct sql_get_req get = {.table = what->table,
 	    .columns = gw_stored_row,
 	    .in_snapshot = what->in_snapshot && !mutate("entry_row_newest")};
+	uint32_t n = x->next_row = 0;
 
 	if (x->n && !x->covered) {
 		arena_reset(x->fetched);
 		x->pks = NEW_N(x->fetched, struct str, x->n);
-		x->rows = NEW_N(x->fetched, struct sql_row, x->n);
-		x->found = NEW_N(x->fetched, bool, x->n);
 		for (uint32_t i = 0; i < x->n; i++)
-			x->pks[i] = x->list[i].pk;
-		TRY(gw_source_get(&x->src->base, x->fetched, &get, x->pks, x->n,
+			if (!x->list[i].projection.len)
+				x->pks[n++] = x->list[i].pk;
+	}
+	if (n) {
+		x->rows = NEW_N(x->fetched, struct sql_row, n);
+		x->found = NEW_N(x->fetched, bool, n);
+		TRY(gw_source_get(&x->src->base, x->fetched, &get, x->pks, n,
 		    x->rows, x->found));
 	}
 	return gw_source_columns_there(x->src, x->arena, what);
@@ -245,14 +250,13 @@ corrupted(const struct gw_entry_scan *x, struct arena *a)
 }
 
 static bool
-is_covered(const struct sql_scan_req *what)
+is_covered(const struct sql_scan_req *what, ex_has_column *has)
 {
 	if (!what->index || !(what->hints & CL_HINT_INDEX_ONLY) ||
 	    what->table->open || gw_wants_stored(&what->read))
 		return false;
 	for (uint32_t i = 0; i < what->n_columns; i++)
-		if (!ex_index_covers(
-			what->table, what->index, what->columns[i]))
+		if (!has(what->table, what->index, what->columns[i]))
 			return false;
 	return true;
 }
@@ -278,7 +282,7 @@ row_of_key(const struct gw_entry_scan *x, struct arena *a, struct str key,
 			(struct cl_key_order){k->desc, k->nulls_first}, a,
 			k->type, &v))
 			return corrupted(x, a);
-		if (!of || !ex_index_covers(t, index, of->id))
+		if (!of || !ex_index_key_has(t, index, of->id))
 			continue;
 		v.type = of->type;
 		if (k->order_locale.len && !v.null)
@@ -322,8 +326,10 @@ emit(struct gw_entry_scan *x, struct arena *a, struct sql_row *row, bool *found)
 
 	if (x->covered)
 		TRY(row_of_key(x, a, order, &in.value));
-	else if (x->found[i])
-		in.value = arena_str(a, x->rows[i].vals->u.s);
+	else if (x->list[i].projection.len)
+		in.value = ex_projection_row(a, x->list[i].projection);
+	else if (x->found[x->next_row++])
+		in.value = arena_str(a, x->rows[x->next_row - 1].vals->u.s);
 	else if (!x->recheck)
 		return corrupted(x, a);
 	*found = true;
@@ -458,7 +464,9 @@ begin(struct gw_entry_scan *x)
 	TRY(check_schema(x->src, x->arena, what));
 	if (!what->index || !has_snapshot(x->src, what))
 		return NULL;
-	x->covered = is_covered(what);
+	x->covered = is_covered(what, ex_index_key_has);
+	if (!x->covered && is_covered(what, ex_projection_has))
+		gw_entry_keys_project(&x->keys);
 	if (stops_early(what) && what->limit <= PAGED_MAX) {
 		bool exact = what->limit && !what->filter && !x->keys.widened;
 

@@ -4,6 +4,7 @@
 #include "cluster/chunk.h"
 #include "cluster/entry_table.h"
 #include "expr/index.h"
+#include "expr/index_cover.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/worker.h"
@@ -77,6 +78,8 @@ add_target(struct deriving *x, const struct cl_index *def)
 			return NULL;
 		x->inputs |= column_bit(ids[i]);
 	}
+	for (uint32_t i = 0; i < def->n_include; i++)
+		x->inputs |= column_bit(def->include[i]);
 	if (!to.rows)
 		to.rows =
 		    gw_overlay_add_table(x->overlay, def->entries, x->catalog);
@@ -86,11 +89,16 @@ add_target(struct deriving *x, const struct cl_index *def)
 	return NULL;
 }
 
-/* *key is empty if the row has no entry. A row for which the index fails has
- * none: it can exist only once the index is dropped. */
+struct entry {
+	struct str key; /* empty: the row has no entry */
+	struct str projection;
+};
+
+/* A row for which the index fails has no entry: it can exist only once the
+ * index is dropped. */
 static struct err *
-key_of(struct deriving *x, const struct target *to, struct str pk,
-    struct str row, struct str *key)
+entry_of(struct deriving *x, const struct target *to, struct str pk,
+    struct str row, struct entry *out)
 {
 	struct err *e = NULL;
 	bool in = false;
@@ -100,7 +108,8 @@ key_of(struct deriving *x, const struct target *to, struct str pk,
 	TRY(gw_large_for_index(x->stmt, x->row, x->table, to->def, pk, &row));
 	if (row.len)
 		e = ex_index_row_key(x->row, to->keys, pk, row, &b, &in);
-	*key = in && !e ? buf_view(&b) : STR_NONE;
+	out->key = in && !e ? buf_view(&b) : STR_NONE;
+	out->projection = ex_index_projection(x->row, to->def, row);
 	return e && (err_is(e, ERRCODE_PROGRAM_LIMIT_EXCEEDED) ||
 			err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED) ||
 			strncmp(e->sqlstate, ERRCODE_DATA_EXCEPTION, 2) == 0)
@@ -113,15 +122,22 @@ key_of(struct deriving *x, const struct target *to, struct str pk,
  */
 static struct err *
 put_entry(
-    struct deriving *x, const struct target *to, struct str key, bool live)
+    struct deriving *x, const struct target *to, struct entry e, bool live)
 {
-	static const uint8_t no_columns[CL_ROW_HEADER] = {CL_ROW_FORMAT};
 	struct gw_row_change c = {
-	    .table = to->rows, .key = key, .unfenced = true};
+	    .table = to->rows, .key = e.key, .unfenced = true};
+	struct buf row;
 
+	if (!e.key.len)
+		return NULL;
+	buf_init(&row, x->row);
 	if (live)
-		c.value = str_of(no_columns, sizeof no_columns);
-	return key.len ? gw_overlay_put(x->overlay, &c) : NULL;
+		cl_row_begin(&row, 0);
+	if (live && e.projection.len)
+		cl_row_col(&row, CL_PROJECTION_COLUMN, ex_type(EX_BYTEA)->tag,
+		    e.projection);
+	c.value = buf_view(&row);
+	return gw_overlay_put(x->overlay, &c);
 }
 
 static bool
@@ -155,13 +171,15 @@ derive_row(struct deriving *x, const struct gw_row_change *c, struct str old)
 		TRY(require_row(x, c, old));
 	for (uint32_t i = 0; i < x->n_targets; i++) {
 		const struct target *to = &x->targets[i];
-		struct str was, is;
+		struct entry was, is;
 
-		TRY(key_of(x, to, c->key, old, &was));
-		TRY(key_of(x, to, c->key, c->value, &is));
-		if (str_eq(was, is))
+		TRY(entry_of(x, to, c->key, old, &was));
+		TRY(entry_of(x, to, c->key, c->value, &is));
+		if (!str_eq(was.key, is.key))
+			TRY(put_entry(x, to, was, false));
+		else if (str_eq(was.projection, is.projection) ||
+			 mutate("entry_projection_kept"))
 			continue;
-		TRY(put_entry(x, to, was, false));
 		TRY(put_entry(x, to, is, true));
 	}
 	return NULL;

@@ -9,6 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
 
+import psycopg2
+
 NODES = 7
 INDEXES = (
     "(a)",
@@ -162,6 +164,71 @@ def queries_of_a_hashed_table_are_cheap_and_right() -> None:
 @claim
 def queries_of_an_ordered_table_are_cheap_and_right() -> None:
     queries_of("range")
+
+
+def covering(table: str, sharding: str = "hash") -> None:
+    make(table, sharding)
+    cluster.query(f"create index on {table} (a)")
+    cluster.query(f"create index on {table} (a) include (c, s)")
+    cluster.query(f"select skaidb.split('{table}', {2 * NODES})")
+    cluster.query(f"analyze {table}")
+    await_covered(table)
+
+
+def await_covered(table: str, used: bool = True) -> None:
+    query = f"select id, c, s from {table} where a = 12"
+    wait_for(lambda: (reads(query) == 1) == used, 60, f"one request: {used}")
+
+
+@claim
+def included_columns_are_read_with_one_request() -> None:
+    covering("included", "range")
+    check(reads("select b from included where a = 10") > 1, "a row was not read")
+    cluster.query("create unique index on included (u) include (b)")
+    wait_for(lambda: reads("select b from included where u = 9") == 1, 60, "unique")
+    # Only the row whose value is too long for its entry is fetched.
+    cluster.query("update included set s = repeat('x', 3000) where id = 20")
+    query = "select id, c, length(s) from included where a = 10 order by id"
+    equal(reads(query), 2)
+    equal(cluster.query(query), [(20, 740, 3000), (21, 777, 3)])
+    cluster.query("update included set s = null, c = 0 where id = 20")
+    equal(reads(query), 1)
+    equal(cluster.query(query), [(20, 0, None), (21, 777, 3)])
+    # It needs fewer nodes than an ordinary entry table.
+    set_limit(100)
+    await_covered("included", False)
+    set_limit(NODES)
+    await_covered("included")
+    cluster.query("create extension if not exists amcheck")
+    cluster.query("select bt_index_check('included_a_c_s_idx', true)")
+
+
+@claim
+def included_columns_keep_snapshots_and_conflicts() -> None:
+    covering("watched")
+    cluster.query("create unique index on watched (u) include (b)")
+    wait_for(lambda: reads("select b from watched where u = 9") == 1, 60, "no probe")
+    query = "select sum(c) from watched where a = 10"
+    for limit in 5, 100:
+        set_limit(limit)
+        await_covered("watched", limit < NODES)
+        with contextlib.closing(cluster.connect()) as c:
+            cur = c.cursor()
+            cur.execute("set enable_seqscan = off")
+            for mode in "repeatable read", "serializable read only", "serializable":
+                cur.execute(f"begin isolation level {mode}; {query}")
+                first = cur.fetchall()
+                cluster.query("update watched set c = c + 1 where id = 20")
+                cur.execute(query)
+                equal(cur.fetchall(), first, mode)
+                equal(cluster.query(query), [(first[0][0] + 1,)], mode)
+                if mode != "serializable":
+                    cur.execute("commit")
+            try:
+                cur.execute("update watched set b = 0 where id = 1; commit")
+                check(False, "a changed included column was not noticed")
+            except psycopg2.Error as e:
+                equal(e.pgcode, "40001")
 
 
 @claim

@@ -10,6 +10,7 @@
 #include "cluster/locks.h"
 #include "cluster/row.h"
 #include "cluster/shape.h"
+#include "expr/index_cover.h"
 #include "expr/table.h"
 #include "regress/sim/stored_buckets.h"
 #include "regress/sim/stored_chunks.h"
@@ -619,6 +620,14 @@ add_entry(struct entries *x, struct str key)
 	x->sum += XXH3_64bits(key.p, key.len);
 }
 
+static void
+add_projected(struct entries *x, struct str key, struct str projection)
+{
+	x->n++;
+	x->sum += XXH3_64bits_withSeed(
+	    key.p, key.len, XXH3_64bits(projection.p, projection.len));
+}
+
 /* Of the sums of a search index, the rows and the first column count. Those of
  * an ordered table are in buckets, which are compared with the rows' entries.
  */
@@ -643,7 +652,7 @@ take_entry(struct entries *x, struct str key, struct str val)
 	if (ex_index_definition(x->keys)->inverted)
 		take_posting(x, key, val);
 	else if (st_index_value_get(key, val, &columns))
-		add_entry(x, key);
+		add_projected(x, key, st_index_value_projection(val));
 }
 
 static void
@@ -690,7 +699,9 @@ take_indexed(void *arg, struct str key, struct str val)
 	if (!ex_index_row_key(x->arena, x->keys, str_skip(key, CL_KEY_PREFIX),
 		val, &b, &in) &&
 	    in)
-		add_entry(x, buf_view(&b));
+		add_projected(x, buf_view(&b),
+		    ex_index_projection(
+			x->arena, ex_index_definition(x->keys), val));
 	return true;
 }
 

@@ -24,7 +24,6 @@ setup(struct client *c)
 {
 	static const char *const steps[] = {
 	    "CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY, v int, w int)",
-	    "CREATE INDEX IF NOT EXISTS t_v ON t (v DESC)",
 	    "CREATE TABLE IF NOT EXISTS parent (k int PRIMARY KEY)",
 	    "CREATE TABLE IF NOT EXISTS child (k int PRIMARY KEY, v int, w int "
 	    "UNIQUE)"};
@@ -32,6 +31,8 @@ setup(struct client *c)
 
 	for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
 		client_insist(c, &r, "%s", steps[i]);
+	client_insist(c, &r, "CREATE INDEX IF NOT EXISTS t_v ON t (v DESC)%s",
+	    c->run->opts.seed % 2 ? "" : " INCLUDE (w)");
 	client_insist(c, &r, "CREATE INDEX IF NOT EXISTS child_v ON child (%s)",
 	    pick(c, 2) ? "v" : "v, w");
 	client_insist(c, &r,

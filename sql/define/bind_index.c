@@ -4,6 +4,7 @@
 #include "expr/extension/extension.h"
 #include "expr/fold.h"
 #include "expr/index.h"
+#include "expr/index_cover.h"
 #include "expr/inverted/opclass.h"
 #include "expr/pushdown/encodable.h"
 #include "expr/search/search.h"
@@ -549,6 +550,7 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 	out->n_references = x.b.env->stored->n;
 	out->include = include;
 	out->n_include = ci->n_including;
+	out->covering = ex_index_may_cover(env->catalog, t, out);
 	return NULL;
 }
 

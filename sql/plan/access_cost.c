@@ -250,7 +250,7 @@ needs_row(const struct expr *e, void *arg)
 {
 	const struct sql_key *k = arg;
 
-	return e->node == EX_COLUMN && !ex_index_covers(k->t, k->index,
+	return e->node == EX_COLUMN && !ex_index_key_has(k->t, k->index,
 					   sql_subject_of(k->rel, e).column);
 }
 

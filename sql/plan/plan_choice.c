@@ -173,9 +173,26 @@ is_short(const struct sql_choice *c)
 	return true;
 }
 
+/* The choice of c->best went by the conditions and the order alone. */
+static void
+prefer_covering(struct sql_choice *c)
+{
+	for (uint32_t i = 0; c->best->index && i < c->n_keys; i++) {
+		struct sql_key *k = c->keys[i];
+
+		if (k->index && k->index->covering &&
+		    sql_key_rank(k) == sql_key_rank(c->best) &&
+		    subsumes(c, k, c->best) && is_index_only(c, k) &&
+		    !is_index_only(c, c->best) &&
+		    (c->sorted != c->best || sql_key_sorts(k, c->query)))
+			c->best = k;
+	}
+}
+
 static void
 list_paths(struct sql_choice *c)
 {
+	prefer_covering(c);
 	add_key(c, c->best);
 	if (sql_choice_is_final(c) || is_short(c) || has_mixed_key(c->pkey))
 		return;
@@ -506,8 +523,10 @@ sql_choice_is_open(const struct sql_choice *c)
 {
 	uint64_t ranges;
 
+	/* Only a priced path can be an index-only scan. */
 	if (sql_choice_is_final(c))
-		return false;
+		return c->best->index && c->best->index->covering &&
+		       !c->best->empty;
 	sql_key_prefix(c->pkey, &ranges);
 	if (has_disabled_method(c->pkey->x) || ranges > SQL_PLACES_MAX ||
 	    c->outdated || (c->n && c->n_inverted) ||

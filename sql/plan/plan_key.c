@@ -3,6 +3,8 @@
  * next column, is one or more ranges. */
 #include <stdlib.h>
 
+#include "cluster/entry_table.h"
+#include "cluster/scan_hints.h"
 #include "cluster/shards.h"
 #include "expr/index.h"
 #include "expr/table.h"
@@ -516,6 +518,10 @@ may_probe(const struct sql_key *k, const struct sql_reach *r)
 	 * and only if they have the index's keys. */
 	if (k->index->entries->ordered && !has_order_keys(k) &&
 	    !(k->x->src && k->x->src->lags))
+		return false;
+	/* An entry table with projections saves the request for the rows. */
+	if (k->index->covering && r->hints & CL_HINT_INDEX_ONLY &&
+	    cl_ready_entry_table(k->x->env->catalog, k->index))
 		return false;
 	/* The transaction's own rows may lack their entries. */
 	if (k->index->deferrable)

@@ -356,7 +356,8 @@ may_have_work(const struct cl_catalog *c)
 {
 	return cl_kind_count(c, CL_ENTRY_TABLE) ||
 	       (cl_kind_count(c, CL_INDEX) &&
-		   cl_kind_count(c, CL_MEMBER) > cl_local_index_nodes(c));
+		   cl_kind_count(c, CL_MEMBER) >
+		       cl_entry_table_nodes(c, true, false));
 }
 
 /* Whether an index that has changed since `version` has an outdated order. */

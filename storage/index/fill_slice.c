@@ -110,6 +110,7 @@ put_sorted(struct kv *kv, struct st_indexes *x, struct st_index *i,
 	if (e->kind == ST_SORTED_ENTRY) {
 		value->len = 0;
 		st_index_value_put(value, e->columns);
+		buf_str(value, e->value);
 		if (folded)
 			st_index_writes_add(
 			    &i->writes, x->arena, e->key, buf_view(value));

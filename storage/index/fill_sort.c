@@ -5,6 +5,7 @@
 #include <endian.h>
 
 #include "cluster/row.h"
+#include "expr/index_cover.h"
 #include "storage/raft/catalog.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/index_cost.h"
@@ -150,12 +151,12 @@ add_record(struct page *p, const struct waiting *from, struct record r)
 }
 
 static void
-add_plain(
-    struct page *p, const struct waiting *from, struct str key, struct str pk)
+add_plain(struct page *p, const struct waiting *from, struct str key,
+    struct str pk, struct str projection)
 {
 	add_record(p, from,
-	    (struct record){
-		ST_SORTED_ENTRY, (uint32_t)(key.len - pk.len), .head = key});
+	    (struct record){ST_SORTED_ENTRY, (uint32_t)(key.len - pk.len),
+		.head = key, .value = projection});
 }
 
 static void
@@ -208,7 +209,8 @@ add_row(
 	if (st_index_entry(&p->indexes, p->index, key, row, &entry, &value))
 		return false;
 	if (entry.len)
-		add_plain(p, &from, str_skip(entry, CL_KEY_PREFIX), pk);
+		add_plain(p, &from, str_skip(entry, CL_KEY_PREFIX), pk,
+		    st_index_value_projection(value));
 	return true;
 }
 
@@ -237,7 +239,9 @@ derive_waiting(struct page *p)
 		if (p->sort->inverted)
 			add_postings(p, &p->waiting[i], d);
 		else if (d->key.len)
-			add_plain(p, &p->waiting[i], d->key, d->pk);
+			add_plain(p, &p->waiting[i], d->key, d->pk,
+			    ex_index_projection(
+				p->arena, p->index->def, d->row));
 	}
 }
 

@@ -19,7 +19,8 @@ enum st_sorted_kind {
 
 struct st_sorted_entry {
 	struct str key;
-	struct str value; /* of a posting, or of a row's 0xfe entry if any */
+	/* Of a posting, or of a row's 0xfe entry; an entry's projection. */
+	struct str value;
 	uint32_t columns; /* the bytes between the prefix and the primary key */
 	enum st_sorted_kind kind;
 };

@@ -4,6 +4,7 @@
 #include "cluster/scan_hints.h"
 #include "expr/index_cover.h"
 #include "expr/text/order_key.h"
+#include "storage/rows/index.h"
 
 #define UNWANTED UINT32_MAX
 /* Deeper conditions wait for the row: a request's stack is small. */
@@ -26,22 +27,17 @@ struct st_entry_reader {
 	const struct ex_filter *filter;
 	const struct field **stored; /* in a row value, by rising id */
 	uint32_t n_stored;
+	bool projected; /* the rows are made of projections, and not of keys */
 };
 
 static bool
-covers(const struct st_scan *s, uint32_t at)
-{
-	return ex_index_covers(s->table, s->index, s->wanted.ids[at]);
-}
-
-static bool
-makes_rows(const struct st_scan *s)
+makes_rows(const struct st_scan *s, ex_has_column *has)
 {
 	if (!(s->m->hints & CL_HINT_INDEX_ONLY) || !s->as_of.stamp ||
 	    (s->m->flags & (CL_SCAN_SOME | CL_SCAN_DIGEST)) != CL_SCAN_SOME)
 		return false;
 	for (uint32_t i = 0; i < s->wanted.n; i++)
-		if (!covers(s, i))
+		if (!has(s->table, s->index, s->wanted.ids[i]))
 			return false;
 	return true;
 }
@@ -52,7 +48,9 @@ position_of(const struct st_scan *s, uint32_t column)
 {
 	for (uint32_t i = 0; i < s->wanted.n; i++)
 		if (s->wanted.ids[i] == column)
-			return covers(s, i) ? i : UNWANTED;
+			return ex_index_key_has(s->table, s->index, column)
+				   ? i
+				   : UNWANTED;
 	return UNWANTED;
 }
 
@@ -145,9 +143,17 @@ st_entry_reader_new(const struct st_scan *s)
 	struct st_entry_reader *r;
 	uint32_t n;
 
-	if (!s->index || s->table->open || !ex_index_is_stored(s->index) ||
-	    (!makes_rows(s) && !(filter = entry_filter(s))))
+	if (!s->index || s->table->open || !ex_index_is_stored(s->index))
 		return NULL;
+	if (!makes_rows(s, ex_index_key_has)) {
+		static const struct st_entry_reader projections = {
+		    .projected = true};
+
+		if (makes_rows(s, ex_projection_has))
+			return &projections;
+		if (!(filter = entry_filter(s)))
+			return NULL;
+	}
 	n = s->index->n_columns + s->table->n_pkey;
 	r = NEW(s->arena, struct st_entry_reader);
 	r->filter = filter;
@@ -230,17 +236,23 @@ is_rejected(struct st_scan *s, const struct st_entry_reader *r)
 }
 
 enum st_entry_use
-st_entry_read(struct st_scan *s, struct str entry, struct str *row)
+st_entry_read(
+    struct st_scan *s, struct str key, struct str value, struct str *row)
 {
 	const struct st_entry_reader *r = s->entries;
 
 	/* A view also has entries of other versions, which only the row tells.
 	 */
 	if ((!r->filter && s->differs && !mutate("index_only_past_snapshot")) ||
-	    !decode(r, s->row, entry))
+	    !decode(r, s->row, str_skip(key, CL_KEY_PREFIX)))
 		return ST_ENTRY_FETCH;
 	if (r->filter)
 		return is_rejected(s, r) ? ST_ENTRY_REJECTED : ST_ENTRY_FETCH;
-	*row = encode(r, s->row);
+	if (!r->projected)
+		*row = encode(r, s->row);
+	else if ((value = st_index_value_projection(value)).len)
+		*row = ex_projection_row(s->row, value);
+	else
+		return ST_ENTRY_FETCH;
 	return ST_ENTRY_ROW;
 }

@@ -12,8 +12,8 @@ enum st_entry_use {
 
 /* For an open scan. Returns NULL if entries tell nothing. */
 const struct st_entry_reader *st_entry_reader_new(const struct st_scan *s);
-/* `entry` is a key without its prefix. The row lives in s->row. */
+/* Takes a well-formed entry. The row lives in s->row. */
 enum st_entry_use st_entry_read(
-    struct st_scan *s, struct str entry, struct str *row);
+    struct st_scan *s, struct str key, struct str value, struct str *row);
 
 #endif

@@ -471,9 +471,9 @@ void st_scan_list_begin(struct st_scan *s, uint32_t max);
 /* Returns a negative number if the key is done, a positive one if it is for a
  * later list, and 0 if it is kept or of a slot that is not asked for. */
 int st_scan_list_offer(struct st_scan *s, uint16_t slot, struct str pk);
-/* The same in a scan by an index, for a whole key of that. */
+/* The same in a scan by an index, for a whole entry of that. */
 int st_scan_list_offer_entry(
-    struct st_scan *s, struct str entry, struct str pk);
+    struct st_scan *s, const struct cl_row *entry, struct str pk);
 /* Moves the keys after the position of `to` into its list. Their memory stays
  * with s, until st_scan_list_unite restores what is left of `whole`. */
 void st_scan_list_divide(struct st_scan *s, struct st_scan *to);

@@ -64,11 +64,18 @@ gather(struct st_scan *s, struct st_scan_range *r, struct lowest *l)
 			return false;
 		value = str_of(r->key.p + CL_KEY_PREFIX, columns);
 		pk = str_skip(r->key, CL_KEY_PREFIX + columns);
-		use = st_scan_list_offer_entry(s, r->key, pk);
+		use = st_scan_list_offer_entry(
+		    s, &(struct cl_row){r->key, r->value}, pk);
 		l->steps +=
-		    1 + (use ? 0
-			     : (pk.len + (s->list->stamp ? r->key.len : 0)) /
-				    STEP_BYTES);
+		    1 +
+		    (use ? 0
+			 : (pk.len +
+			       (s->list->stamp
+				       ? r->key.len +
+					     st_index_value_projection(r->value)
+						 .len
+				       : 0)) /
+				STEP_BYTES);
 		if (use && value.len && str_eq(value, buf_view(&l->value))) {
 			l->steps += ROWS_A_STEP;
 			skip_value(s, r, l, use > 0);

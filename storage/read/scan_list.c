@@ -87,14 +87,17 @@ st_scan_list_begin(struct st_scan *s, uint32_t max)
 	l->done = arena_str(l->arena, position(s));
 }
 
-/* In a list with a stamp, the entry's length and bytes follow each row key. */
+/* In a list with a stamp, each row key is followed by the lengths of its
+ * entry's key and value, and then by their bytes. */
 static struct str
-row_key(const struct st_scan *s, uint16_t slot, struct str pk, struct str entry)
+row_key(const struct st_scan *s, uint16_t slot, struct str pk,
+    const struct cl_row *entry)
 {
 	size_t len = CL_KEY_PREFIX + pk.len;
-	uint32_t entry_len = (uint32_t)entry.len;
+	uint32_t lens[2] = {
+	    (uint32_t)entry->key.len, (uint32_t)entry->value.len};
 	uint8_t *key = arena_alloc_raw(s->list->arena,
-	    len + (s->list->stamp ? sizeof entry_len + entry.len : 0));
+	    len + (s->list->stamp ? sizeof lens + lens[0] + lens[1] : 0));
 	uint32_t table = htobe32(s->m->table);
 
 	slot = htobe16(slot);
@@ -102,34 +105,37 @@ row_key(const struct st_scan *s, uint16_t slot, struct str pk, struct str entry)
 	memcpy(key + sizeof table, &slot, sizeof slot);
 	memcpy(key + CL_KEY_PREFIX, pk.p, pk.len);
 	if (s->list->stamp) {
-		memcpy(key + len, &entry_len, sizeof entry_len);
-		memcpy(key + len + sizeof entry_len, entry.p, entry.len);
+		uint8_t *bytes = key + len + sizeof lens;
+
+		memcpy(key + len, lens, sizeof lens);
+		memcpy(bytes, entry->key.p, lens[0]);
+		memcpy(bytes + lens[0], entry->value.p, lens[1]);
 	}
 	return str_of(key, len);
 }
 
-static struct str
+static struct cl_row
 listed_entry(struct str key)
 {
-	uint32_t len;
+	uint32_t lens[2];
+	const char *bytes = key.p + key.len + sizeof lens;
 
-	memcpy(&len, key.p + key.len, sizeof len);
-	return str_of(key.p + key.len + sizeof len, len);
+	memcpy(lens, key.p + key.len, sizeof lens);
+	return (struct cl_row){
+	    str_of(bytes, lens[0]), str_of(bytes + lens[0], lens[1])};
 }
 
 static void
-take_listed_entry(
-    struct st_scan *s, struct kv *kv, struct str key, struct buf *value)
+take_listed_entry(struct st_scan *s, struct kv *kv, struct str key)
 {
-	struct str entry = listed_entry(key);
+	struct cl_row entry = listed_entry(key);
 
-	value->len = 0;
-	st_index_value_put(value, entry.len - key.len);
-	st_scan_take(s, kv, entry, buf_view(value));
+	st_scan_take(s, kv, entry.key, entry.value);
 }
 
 static int
-offer(struct st_scan *s, uint16_t slot, struct str pk, struct str entry)
+offer(
+    struct st_scan *s, uint16_t slot, struct str pk, const struct cl_row *entry)
 {
 	struct st_scan_list *l = s->list;
 
@@ -156,13 +162,14 @@ int
 st_scan_list_offer(struct st_scan *s, uint16_t slot, struct str pk)
 {
 	ASSERT(!s->list->stamp);
-	return offer(s, slot, pk, STR_NONE);
+	return offer(s, slot, pk, &(struct cl_row){STR_NONE, STR_NONE});
 }
 
 int
-st_scan_list_offer_entry(struct st_scan *s, struct str entry, struct str pk)
+st_scan_list_offer_entry(
+    struct st_scan *s, const struct cl_row *entry, struct str pk)
 {
-	return offer(s, cl_key_slot_of(entry), pk, entry);
+	return offer(s, cl_key_slot_of(entry->key), pk, entry);
 }
 
 /* Sorts row keys by what follows their prefixes. */
@@ -196,8 +203,11 @@ prefetch_rows(struct kv *kv, struct st_scan *s)
 
 	for (; l->prefetched < depth && l->prefetched < l->n; l->prefetched++) {
 		struct str key = l->keys[l->prefetched];
+		struct cl_row entry =
+		    l->stamp ? listed_entry(key) : (struct cl_row){0};
 
-		if (!l->stamp || st_scan_entry_needs_row(s, listed_entry(key)))
+		if (!l->stamp ||
+		    st_scan_entry_needs_row(s, entry.key, entry.value))
 			kv_prefetch(kv, KV_ROWS, key);
 	}
 }
@@ -212,9 +222,7 @@ st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 	struct str key = STR_NONE, row;
 	struct kv *below = st_view_below(kv);
 	bool ends = false;
-	struct buf value;
 
-	buf_init(&value, sl->arena);
 	if (fresh)
 		sort_row_keys(l->arena, l->keys, l->n);
 	l->sorted = true;
@@ -230,7 +238,7 @@ st_scan_list_take(struct kv *kv, struct st_scan_slice *sl,
 			continue;
 		l->done = pk_of(key);
 		if (l->stamp)
-			take_listed_entry(s, kv, key, &value);
+			take_listed_entry(s, kv, key);
 		else if (!kv_get(kv, KV_ROWS, key, &row))
 			s->astray +=
 			    index && fresh && !kv_failed(kv) && !s->differs;

@@ -39,15 +39,15 @@ st_scan_prefetch_depth(const struct st_scan *s)
 }
 
 bool
-st_scan_entry_needs_row(struct st_scan *s, struct str entry)
+st_scan_entry_needs_row(struct st_scan *s, struct str key, struct str value)
 {
 	struct str row;
 
 	arena_reset(s->row);
 	if (s->entries_only && !s->differs)
 		return false;
-	return !s->entries || st_entry_read(s, str_skip(entry, CL_KEY_PREFIX),
-				  &row) == ST_ENTRY_FETCH;
+	return !s->entries ||
+	       st_entry_read(s, key, value, &row) == ST_ENTRY_FETCH;
 }
 
 /* Returns whether it has made a request. */
@@ -60,7 +60,8 @@ prefetch_row(struct st_scan *s, const struct st_scan_range *r)
 
 	if (!st_scan_asks_for(s, slot) ||
 	    !st_index_entry_pk(s->index, r->key, r->value, &pk) ||
-	    !st_scan_owns(s, pk) || !st_scan_entry_needs_row(s, r->key))
+	    !st_scan_owns(s, pk) ||
+	    !st_scan_entry_needs_row(s, r->key, r->value))
 		return false;
 	buf_init(&key, s->row);
 	cl_key_prefix(&key, s->m->table, slot);
@@ -79,7 +80,7 @@ st_scan_prefetch_entries(
 	uint32_t depth = st_scan_prefetch_depth(s), n = 0, requested = 0;
 
 	/* So a scan that reads no rows never walks its entries twice. */
-	if (!depth || !st_scan_entry_needs_row(s, r->key))
+	if (!depth || !st_scan_entry_needs_row(s, r->key, r->value))
 		return 0;
 	st_scan_range_open(r->below, sl, &ahead, &from, true);
 	for (; ahead.live && n < ENTRIES_PER_ROW * depth && requested < depth;

@@ -385,7 +385,7 @@ take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 	    !cl_key_split(key, &index, &slot, &rest))
 		return;
 	if (s->entries) {
-		enum st_entry_use use = st_entry_read(s, rest, &row);
+		enum st_entry_use use = st_entry_read(s, key, value, &row);
 
 		if (use == ST_ENTRY_ROW)
 			take_row(s, kv, key, str_skip(rest, columns), row);

@@ -174,6 +174,14 @@ st_chunks_present(struct kv *kv, const struct map *pending, struct arena *a,
 	return true;
 }
 
+static bool
+same_column(struct str was, struct str is, uint32_t id)
+{
+	struct cl_row_col x = column_of(was, id), y = column_of(is, id);
+
+	return x.id == y.id && x.tag == y.tag && str_eq(x.v, y.v);
+}
+
 bool
 st_chunks_unchanged(const struct cl_index *index, struct str was, struct str is)
 {
@@ -181,13 +189,12 @@ st_chunks_unchanged(const struct cl_index *index, struct str was, struct str is)
 
 	if (!was.len || !is.len)
 		return false;
-	for (uint32_t i = 0; i < n; i++) {
-		struct cl_row_col x = column_of(was, ids[i]);
-		struct cl_row_col y = column_of(is, ids[i]);
-
-		if (x.id != y.id || x.tag != y.tag || !str_eq(x.v, y.v))
+	for (uint32_t i = 0; i < n; i++)
+		if (!same_column(was, is, ids[i]))
 			return false;
-	}
+	for (uint32_t i = 0; index->covering && i < index->n_include; i++)
+		if (!same_column(was, is, index->include[i]))
+			return false;
 	return true;
 }
 
@@ -205,12 +212,14 @@ filled(struct st_indexes *x, struct st_index *i, struct kv *kv, struct arena *a,
 	return e ? STR_NONE : row;
 }
 
-/* Returns true if *d has a precomputed result, for which the values were not
- * assembled. Otherwise it has the filled row. */
+/* Returns true if *d has a precomputed result, for which only a projection
+ * needs the values assembled. Otherwise it has the filled row. */
 static bool
 find_version(struct st_indexes *x, struct st_index *i, struct kv *kv,
     struct arena *a, const struct cl_row *row, struct st_derived *d)
 {
+	bool found = false;
+
 	*d = (struct st_derived){
 	    .pk = str_skip(row->key, CL_KEY_PREFIX), .row = row->value};
 	if (x->precomputed && !i->broken && st_chunks_indexed(i->def, d->row)) {
@@ -218,12 +227,14 @@ find_version(struct st_indexes *x, struct st_index *i, struct kv *kv,
 			cl_key_slot_of(row->key),
 			&(struct cl_row){d->pk, d->row}))
 			d->row = STR_NONE;
-		else if (st_derive_cache_get(x->precomputed, a, i->def, d))
-			return true;
+		else
+			found =
+			    st_derive_cache_get(x->precomputed, a, i->def, d);
 	}
-	d->row = filled(x, i, kv, a, row->key, d->row);
-	d->done = !d->row.len;
-	return false;
+	if (!found || i->def->covering)
+		d->row = filled(x, i, kv, a, row->key, d->row);
+	d->done = found || !d->row.len;
+	return found;
 }
 
 static void

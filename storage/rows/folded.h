@@ -42,7 +42,8 @@ struct st_fold {
 static inline bool
 st_index_may_fold(const struct cl_index *def)
 {
-	return def->unique && def->entries && def->entries->ordered;
+	return def->unique && def->entries && def->entries->ordered &&
+	       !def->covering;
 }
 
 void st_fold_key(struct buf *b, uint32_t index);

@@ -362,8 +362,10 @@ derive_entry(struct deriving *d, const struct cl_old_version *v)
 		st_history_lacks_entries(
 		    d->kv, d->indexes.catalog, def->id, v->stamp);
 	else if (entry.len)
-		st_history_merge_entry(
-		    d->kv, &d->scratch, entry, value, v->stamp);
+		st_history_merge_entry(d->kv, &d->scratch, entry,
+		    str_of(value.p,
+			value.len - st_index_value_projection(value).len),
+		    v->stamp);
 }
 
 static void

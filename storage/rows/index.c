@@ -6,6 +6,7 @@
 #include "cluster/key.h"
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "expr/index_cover.h"
 #include "expr/index_libraries.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/chunks.h"
@@ -38,8 +39,19 @@ st_index_value_get(struct str key, struct str value, size_t *columns)
 	unsigned format = cur_u8(&c);
 
 	*columns = cur_varint(&c);
-	return cur_done(&c) && format == ST_INDEX_FORMAT &&
-	       key.len >= CL_KEY_PREFIX && *columns <= key.len - CL_KEY_PREFIX;
+	return cur_ok(&c) && (!c.left || *c.p == CL_ROW_FORMAT) &&
+	       format == ST_INDEX_FORMAT && key.len >= CL_KEY_PREFIX &&
+	       *columns <= key.len - CL_KEY_PREFIX;
+}
+
+struct str
+st_index_value_projection(struct str value)
+{
+	struct cur c = cur_of(value);
+
+	(void)cur_u8(&c);
+	(void)cur_varint(&c);
+	return str_of(c.p, c.left);
 }
 
 bool
@@ -226,6 +238,7 @@ input_of(struct str key, struct str row)
 struct entry {
 	struct str key; /* whole; empty: the row has none */
 	size_t columns;
+	struct str projection;
 };
 
 static struct entry
@@ -239,7 +252,8 @@ derived_entry(struct st_indexes *x, const struct st_index *i, struct str key,
 	buf_init(&b, x->row);
 	cl_key_prefix(&b, i->def->id, cl_key_slot_of(key));
 	buf_str(&b, d->key);
-	return (struct entry){buf_view(&b), d->key.len - d->pk.len};
+	return (struct entry){buf_view(&b), d->key.len - d->pk.len,
+	    ex_index_projection(x->row, i->def, d->row)};
 }
 
 static struct err *
@@ -265,18 +279,20 @@ entry_of(struct st_indexes *x, const struct st_index *i, struct str key,
 	cl_key_prefix(&b, i->def->id, cl_key_slot_of(key));
 	TRY(ex_index_row_key(x->row, i->keys, pk, value, &b, &has));
 	if (has)
-		*out = (struct entry){
-		    buf_view(&b), b.len - CL_KEY_PREFIX - pk.len};
+		*out =
+		    (struct entry){buf_view(&b), b.len - CL_KEY_PREFIX - pk.len,
+			ex_index_projection(x->row, i->def, value)};
 	return NULL;
 }
 
 static struct str
-entry_value(struct st_indexes *x, size_t columns)
+entry_value(struct st_indexes *x, struct entry e)
 {
 	struct buf b;
 
 	buf_init(&b, x->row);
-	st_index_value_put(&b, columns);
+	st_index_value_put(&b, e.columns);
+	buf_str(&b, e.projection);
 	return buf_view(&b);
 }
 
@@ -288,7 +304,7 @@ st_index_entry(struct st_indexes *x, const struct st_index *i, struct str key,
 
 	TRY(entry_of(x, i, key, row, &e));
 	*entry = e.key;
-	*value = entry_value(x, e.columns);
+	*value = entry_value(x, e);
 	return NULL;
 }
 
@@ -346,18 +362,22 @@ static void
 replace_entry(struct st_indexes *x, struct st_index *i, struct entry old,
     struct entry new, cl_stamp replacing)
 {
-	if (old.key.len && new.key.len && str_eq(old.key, new.key))
+	bool stays = old.key.len && str_eq(old.key, new.key);
+
+	if (stays && (str_eq(old.projection, new.projection) ||
+			 mutate("local_projection_kept")))
 		return;
-	if (mutate("index_old_key_kept"))
+	if (stays || mutate("index_old_key_kept"))
 		old.key = STR_NONE;
+	old.projection = STR_NONE;
 	if (old.key.len && replacing)
 		st_index_writes_retire(&i->writes, x->arena, old.key,
-		    entry_value(x, old.columns), replacing);
+		    entry_value(x, old), replacing);
 	else if (old.key.len)
 		st_index_writes_add(&i->writes, x->arena, old.key, STR_NONE);
 	if (new.key.len)
 		st_index_writes_add(
-		    &i->writes, x->arena, new.key, entry_value(x, new.columns));
+		    &i->writes, x->arena, new.key, entry_value(x, new));
 }
 
 static void
@@ -485,7 +505,9 @@ st_index_same_inputs(struct st_indexes *x, const struct st_index *i,
 	return was.len && is.len &&
 	       !ex_index_read(x->row, i->keys, pk, was, &before) &&
 	       !ex_index_read(x->row, i->keys, pk, is, &after) &&
-	       ex_index_same_inputs(i->keys, before, after);
+	       ex_index_same_inputs(i->keys, before, after) &&
+	       str_eq(ex_index_projection(x->row, i->def, was),
+		   ex_index_projection(x->row, i->def, is));
 }
 
 static struct st_derived
@@ -499,8 +521,8 @@ batch_row(const struct st_indexes *x, const struct st_index *i, struct str key,
 		(void)st_collation_cost(x->catalog, key, row); /* notes it */
 	if (input.done || st_derive_cache_get(x->precomputed, i->batch->arena,
 			      i->def, &input)) {
-		/* find_old_terms needs the row. */
-		if (input.error)
+		/* find_old_terms and derived_entry need the row. */
+		if (input.error || i->def->covering)
 			input.row = arena_str(i->batch->arena, row);
 		return input;
 	}
@@ -653,7 +675,7 @@ st_index_add(struct st_indexes *x, struct st_index *i, struct kv *kv,
 	}
 	TRY(entry_of(x, i, key, value, &entry));
 	if (entry.key.len)
-		add_entry(x, i, entry.key, entry_value(x, entry.columns));
+		add_entry(x, i, entry.key, entry_value(x, entry));
 	return NULL;
 }
 
@@ -689,7 +711,7 @@ static bool
 has_entry(struct st_indexes *x, const struct st_index *i, struct kv *kv,
     struct entry entry)
 {
-	struct str value = entry_value(x, entry.columns), stored;
+	struct str value = entry_value(x, entry), stored;
 
 	return kv_get(kv, KV_INDEX, entry.key, &stored)
 		   ? str_eq(stored, value)

@@ -4,6 +4,9 @@
  *
  *   KV_INDEX  index (4) slot (2), columns, primary key
  *                          -> format 1 | length of the columns (varint)
+ *                             | the row's projection, if any (index_cover.h)
+ *
+ * The history keeps removed entries without their projections.
  *
  * What holds at every moment, whatever an index' state: a row that the record
  * covers has its entries, and an entry has its row.  Every writer of rows keeps
@@ -30,6 +33,8 @@ void st_index_value_put(struct buf *b, size_t columns);
 /* How long the columns of an entry are, which begin behind the prefix; false
  * when it is malformed. */
 bool st_index_value_get(struct str key, struct str value, size_t *columns);
+/* The projection in a value that is well-formed, as a view; or empty. */
+struct str st_index_value_projection(struct str value);
 /* The primary key of an entry's row, as a view into `key`. Returns false for a
  * malformed entry, and for one of an inverted index that has no row. */
 bool st_index_entry_pk(const struct cl_index *def, struct str key,
@@ -156,7 +161,8 @@ void st_indexes_flush(struct st_indexes *x, struct kv *kv);
 struct st_entry_rows;
 void st_indexes_flush_with(
     struct st_indexes *x, struct kv *kv, struct st_entry_rows *rows);
-/* Whether both rows exist, and agree in the columns that the index reads. */
+/* Whether both rows exist, and agree in the columns that the index reads or
+ * projects. */
 bool st_index_same_inputs(struct st_indexes *x, const struct st_index *i,
     struct str key, struct str was, struct str is);
 /* Makes the index failed in this group on this node. */

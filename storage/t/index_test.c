@@ -41,6 +41,13 @@ an_entry_is_what_it_was(void)
 	    STR("\0\0\100\0\0\1abcd"), STR("\1\5"), &columns));
 	CHECK(!st_index_value_get(
 	    STR("\0\0\100\0\0\1abcd"), STR("\2\3"), &columns));
+	CHECK(st_index_value_get(
+	    STR("\0\0\100\0\0\1abcd"), STR("\1\3\1\2\0\0"), &columns));
+	CHECK(!st_index_value_get(
+	    STR("\0\0\100\0\0\1abcd"), STR("\1\3\2"), &columns));
+	CHECK(str_eq(st_index_value_projection(STR("\1\254\2\1\2\0\0")),
+	    STR("\1\2\0\0")));
+	CHECK(!st_index_value_projection(STR("\1\254\2")).len);
 	buf_init(&b, a);
 	st_key_index(&b, 16385, 3);
 	CHECK(str_eq(buf_view(&b), STR("X\0\0\100\1\0\3")));

@@ -125,13 +125,19 @@ check_time(void *arg, struct arena *a)
 	    "the expression takes too long to evaluate on a storage node");
 }
 
+/* Whether it can change the keys, or with `projected` any part of the entries.
+ */
 static bool
 changes_index(const struct ex_change *change, const struct cl_table *t,
-    const struct cl_index *x)
+    const struct cl_index *x, bool projected)
 {
-	for (uint32_t i = 0; i < change->n_sets; i++)
-		if (cl_index_reads(x, t->columns[change->sets[i].column].id))
+	for (uint32_t i = 0; i < change->n_sets; i++) {
+		uint32_t id = t->columns[change->sets[i].column].id;
+
+		if (cl_index_reads(x, id) ||
+		    (projected && cl_index_projects(x, id)))
 			return true;
+	}
 	return false;
 }
 
@@ -159,7 +165,7 @@ has_index_keys(const struct evaluation *v)
 		struct ex_index *open;
 
 		if (x->state == CL_INDEX_FAILED ||
-		    !changes_index(v->change, t, x))
+		    !changes_index(v->change, t, x, false))
 			continue;
 		/* Keys are made from converted records. */
 		if (x->entries || ex_table_has_layouts(t) ||
@@ -181,7 +187,7 @@ is_costly_to_index(const struct evaluation *v)
 		enum st_index_cost cost;
 
 		if (v->old.len && v->to.row.len &&
-		    !changes_index(v->change, v->table, x))
+		    !changes_index(v->change, v->table, x, true))
 			continue;
 		cost = st_index_cost(x);
 		if (cost == ST_COST_ANY || st_index_may_have_costly_text(x) ||
@@ -200,7 +206,7 @@ changes_entry_tables(const struct evaluation *v)
 
 	while ((e = cl_entry_table_each(v->catalog, v->table->id, &at)))
 		if (!v->old.len || !v->to.row.len ||
-		    changes_index(v->change, v->table, &e->def))
+		    changes_index(v->change, v->table, &e->def, true))
 			return true;
 	return false;
 }
@@ -397,8 +403,8 @@ warm_entries(struct changing *c)
 	c->warmed = true;
 	for (size_t at = 0; (x = cl_index_each(catalog, c->table, &at));)
 		if (c->change->deletes || !c->stored.len ||
-		    changes_index(
-			c->change, cl_catalog_table(catalog, c->table), x))
+		    changes_index(c->change,
+			cl_catalog_table(catalog, c->table), x, false))
 			return st_warm_proposal(c->p.group, c->p.m);
 	return false;
 }

@@ -1,5 +1,6 @@
-/* INCLUDE and storage parameters of indexes and keys. They are only recorded:
- * each entry leads to its row on the same node, and there are no pages. */
+/* INCLUDE and storage parameters of indexes and keys. The parameters are only
+ * recorded, because there are no pages. */
+#include "expr/index_cover.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/schema/ddl_int.h"
 
@@ -21,6 +22,7 @@ gw_index_clauses(struct gw_change *ch, const struct cl_table *t,
 	}
 	x->include = ids;
 	x->n_include = clauses->n_include;
+	x->covering = ex_index_may_cover(ch->catalog, t, x);
 	/* Earlier feature levels accept the parameters and cannot store them.
 	 */
 	if (cl_catalog_cluster(ch->catalog)->level >=

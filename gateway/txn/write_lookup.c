@@ -34,6 +34,7 @@ struct lookup {
 	 * present unique values, and they need no locks. */
 	bool *outdated;
 	bool may_yield;
+	bool starts_over; /* it has begun to take locks, which need an order */
 	/* A key is taken, so the statement needs no further lock, unless ON
 	 * CONFLICT still finds a conflict of that row. */
 	bool fails;
@@ -175,12 +176,19 @@ needs_free_key(const struct sql_write *w)
 	return w->kind == SQL_INSERT && !w->looked;
 }
 
-/* Whether the call then fails. Changes precede inserts, so no other write of
- * the call frees that key. */
+/* Whether no write of the call frees a key that another one takes. Changes
+ * precede inserts. Only the rows of an INSERT have an order, and ON CONFLICT
+ * writes those with a common key in separate calls. */
+static bool
+frees_no_key(const struct writing *wr)
+{
+	return wr->w->kind == SQL_INSERT || wr->w->order != SQL_IN_KEY_ORDER;
+}
+
 static bool
 fails_if_taken(const struct writing *wr, const struct sql_write *w)
 {
-	return wr->w->kind == SQL_INSERT && needs_free_key(w);
+	return frees_no_key(wr) && needs_free_key(w);
 }
 
 /* The locking get of one kind of writes. */
@@ -257,7 +265,7 @@ lock_new_keys(const struct lookup *l, struct keys_get *g)
 		memcpy(g->chosen, g->is_new, g->n);
 		memset(g->found, false, g->n);
 		TRY(get_chosen(g, false));
-		if (l->wr->w->kind == SQL_INSERT && any(g->found, g->n))
+		if (frees_no_key(l->wr) && any(g->found, g->n))
 			return NULL;
 		for (size_t i = 0; i < g->n; i++)
 			g->chosen[i] = !g->found[i];
@@ -379,8 +387,12 @@ look_below(struct lookup *l, struct kind kind)
 	TRY(get_keys(l, &what, n, rows, found));
 	/* The holder of a row's lock may be about to free its key. */
 	if (what.lock.strength == SQL_ROW_UPDATE && any(found, n) &&
-	    !wr->os->src.stmt->locks && gw_rowlocks_of(wr->os->src.stmt))
+	    !wr->os->src.stmt->locks && gw_rowlocks_of(wr->os->src.stmt)) {
+		l->starts_over = l->batch.order == SQL_IN_GIVEN_ORDER;
+		if (l->starts_over)
+			return NULL;
 		TRY(get_keys(l, &what, n, rows, found));
+	}
 	for (size_t i = 0; i < n; i++) {
 		const struct sql_write *w = &wr->w[at[i]];
 
@@ -435,7 +447,8 @@ look_at_edits(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
 	l->fails = false;
 	if (l->may_yield)
 		mark = sql_lock_mark(b->src, b->arena, &b->how);
-	for (size_t k = 0; k < l->n_kinds && !l->wr->yielded; k++)
+	for (size_t k = 0; k < l->n_kinds && !l->wr->yielded && !l->starts_over;
+	     k++)
 		TRY(look_unless_abandoned(l, l->kinds[k]));
 	b->stop = l->wr->yielded || l->fails;
 	if (l->wr->yielded)
@@ -483,6 +496,8 @@ gw_writes_look_up(struct writing *wr)
 	if (wr->busy)
 		return look_at_edits(&l.batch, 0, l.batch.n, wr->busy);
 	TRY(sql_lock_in_order(&l.batch));
+	if (l.starts_over)
+		return gw_writes_look_up(wr);
 	/* A row whose lock was lost with its leader may have changed, and taken
 	 * the key or value itself. That is a conflict and not a duplicate. */
 	wr->rereads = !wr->yielded && any(wr->taken, wr->n) &&

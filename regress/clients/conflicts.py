@@ -221,6 +221,23 @@ def doing_nothing_awaits_no_row_after_a_duplicate_by_another_key():
 
 
 @claim
+def an_insert_awaits_no_row_after_a_duplicate():
+    for partitioned in False, True:
+        watch, a = tags("lck_early", partitioned), connect()
+        upsert = f" on conflict (id{', odd' * partitioned}) do update set n = 1"
+        run(a, update("lck_early", 3))
+        for c, rows in ((connect(), "(7, 7, 0, 1), (2, 0, 0, 0), (3, 0, 0, 1)"),
+                        (alone(), "(1, 0, 0, 1), (8, 8, 0, 0), (3, 3, 0, 1)"),
+                        (connect(), f"{BY_TAG}, (3, 0, 0, 1){upsert}"),
+                        (connect(), f"(2, 0, 0, 0), {BY_TAG}, (11, 97, 0, 1){upsert}"),
+                        (alone(), f"{BY_TAG}, (3, 0, 0, 1){upsert} where true")):
+            fails(c, "insert into lck_early values " + rows, errors.UniqueViolation)
+            c.close()
+        a.rollback()
+        watch.close()
+
+
+@claim
 def an_insert_awaits_no_row_after_a_duplicate_of_its_own_transaction():
     watch, a, b = tags("lck_own"), connect(), connect()
     run(a, update("lck_own", 2))
@@ -245,6 +262,38 @@ def a_row_that_an_insert_has_waited_for_does_not_stay_locked():
         equal((later.end(), later.rows), (None, [(8,), (9,)]))
         equal(Later(watch, "delete from lck_raced where id = 7").end(), None)
         b.close()
+
+
+@claim
+def an_upsert_waits_for_another_key_without_holding_later_rows():
+    for partitioned in False, True:
+        watch, a, b = tags("lck_other", partitioned), connect(), connect()
+        run(a, update("lck_other", 1))
+        later = blocked(watch, b, f"insert into lck_other values {BY_TAG}, "
+                        "(8, 8, 0, 0), (2, 2, 0, 0) on conflict "
+                        f"(id{', odd' * partitioned}) do update set n = 7 returning id")
+        equal(Later(a, "insert into lck_other values (8, 8, 0, 0); "
+                    "delete from lck_other where id < 3").end(), None)
+        a.commit()
+        equal((later.end(), later.rows), (None, [(9,), (8,), (2,)]))
+        b.commit()
+
+
+@claim
+def an_upsert_that_waits_changes_each_row_once():
+    watch, a = tags("lck_once"), connect()
+    upsert = ("insert into lck_once select g, -g, 0, 0 from unnest(array%s) g on "
+              "conflict (id) do update set n = lck_once.n + 1 where true returning id")
+    for b in connect(), alone():
+        for ids, code in ([1, 9, 3, 8, 5, 2], None), ([1, 3, 1], "21000"):
+            refill(watch, "lck_once")
+            run(a, update("lck_once", 3))
+            later = blocked(watch, b, upsert % ids)
+            a.commit()
+            equal(later.end() and later.error.pgcode, code)
+            b.commit()
+            equal(later.rows, None if code else [(i,) for i in ids])
+            equal(one(watch, "select sum(n) from lck_once"), 1 if code else 5)
 
 
 @claim

@@ -323,7 +323,7 @@ struct sql_batch {
 	const struct sql_lock_mark *lock_mark;
 	/* DO UPDATE has lost a race, so it locks outside a block too. */
 	bool contended;
-	/* Rows that sql_conflicts has left to be written one by one. */
+	/* Rows that sql_conflicts has left until the others are written. */
 	struct sql_edit **postponed;
 	uint32_t n_postponed;
 };

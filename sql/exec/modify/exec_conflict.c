@@ -419,35 +419,71 @@ sql_conflict_lookup(const struct sql_batch *b)
 	return locking;
 }
 
+/* They precede the rows that earlier rounds have postponed. */
+static void
+postpone(struct sql_batch *b, struct sql_edit *const *es, uint32_t n)
+{
+	memmove(b->postponed + n, b->postponed, b->n_postponed * sizeof *es);
+	memcpy(b->postponed, es, n * sizeof *es);
+	b->n_postponed += n;
+}
+
+bool
+sql_postpone_wait(struct sql_batch *b, struct sql_lock_batch *batch,
+    struct sql_edit *const *es, size_t at)
+{
+	if (!at || es[at]->order != SQL_IN_GIVEN_ORDER)
+		return false;
+	postpone(b, es + at, (uint32_t)(batch->n - at));
+	batch->n = at;
+	return true;
+}
+
 struct finding {
 	struct sql_lock_batch batch;
 	struct sql_batch *b;
 	struct sql_edit **es;
 };
 
+/* If the rows are locked in their order, a new one gets its other keys here
+ * too. Its write would wait for those with the locks of later rows. */
 static struct err *
 find_some(struct sql_lock_batch *batch, size_t from, size_t n, bool *busy)
 {
 	const struct finding *f = CONTAINER(batch, struct finding, batch);
 	struct sql_get_req how = {.lock = batch->how};
+	struct sql_edit **es = f->es + from;
+	struct sql_batch *b = f->b;
+	const struct sql_unique *u = NULL;
 
+	if (!busy && sql_postpone_wait(b, batch, f->es, from))
+		return NULL;
 	how.lock.busy = busy;
-	return sql_find_met(
-	    f->b->x, f->b->table, f->b->arena, f->es + from, (uint32_t)n, &how);
+	TRY(sql_find_met(b->x, b->table, b->arena, es, (uint32_t)n, &how));
+	if (es[0]->order != SQL_IN_GIVEN_ORDER || (!busy && n == batch->n))
+		return NULL;
+	if (!b->table->partitioning.strategy)
+		TRY(sql_unique_of(b->x, b->table, &u));
+	return u || b->table->partitioning.strategy
+		   ? sql_lock_new_rows(b, es, (uint32_t)n, busy, &(bool){true})
+		   : NULL;
 }
 
 static struct err *
-find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t n)
+find_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 {
 	struct finding f = {.b = b, .es = es};
+	struct err *e;
 
 	f.batch = (struct sql_lock_batch){.src = b->x->src,
 	    .arena = b->arena,
 	    .how = sql_conflict_lookup(b).lock,
 	    .order = es[0]->order,
-	    .n = n,
+	    .n = *n,
 	    .lock = find_some};
-	return sql_lock_in_order(&f.batch);
+	e = sql_lock_in_order(&f.batch);
+	*n = (uint32_t)f.batch.n;
+	return e;
 }
 
 struct err *
@@ -492,17 +528,6 @@ pair_row(const void *arg, uint32_t i)
 	return p->base;
 }
 
-/* They precede the rows that earlier rounds have postponed. */
-void
-sql_postpone(struct sql_batch *b, struct sql_edit *const *es, uint32_t n)
-{
-	if (!n)
-		return;
-	memmove(b->postponed + n, b->postponed, b->n_postponed * sizeof *es);
-	memcpy(b->postponed, es, n * sizeof *es);
-	b->n_postponed += n;
-}
-
 /* Leaves in the list the edits that insert or update a row. */
 static struct err *
 decide(struct sql_batch *b, struct sql_sites *sites, struct sql_edit **es,
@@ -520,7 +545,7 @@ decide(struct sql_batch *b, struct sql_sites *sites, struct sql_edit **es,
 		bool wanted = !v->old;
 
 		if (left && b->x->src->stepwise) {
-			sql_postpone(b, es + i, *n - i);
+			postpone(b, es + i, *n - i);
 			break;
 		}
 		if (!v->old)
@@ -552,7 +577,7 @@ sql_conflicts(struct sql_batch *b, struct sql_edit **es, uint32_t *n)
 
 	if (!*n)
 		return NULL;
-	TRY(b->ch->conflict == SQL_DO_UPDATE ? find_conflicts(b, es, *n)
+	TRY(b->ch->conflict == SQL_DO_UPDATE ? find_conflicts(b, es, n)
 					     : sql_find_skipped(b, es, n));
 	if (b->ch->conflict == SQL_DO_UPDATE && has_other_writers(b))
 		TRY(sql_any_written(

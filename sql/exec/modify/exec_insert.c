@@ -239,7 +239,6 @@ write_rows(struct sql_batch *b, bool last)
 {
 	struct sql_edit **all = NEW_N(b->arena, struct sql_edit *, b->n + 1);
 	enum sql_lock_order order = SQL_BACKING_OFF;
-	uint32_t n;
 
 	b->writing = true;
 	if (b->n > 1 && has_own_order(b->x, b->ch->query))
@@ -251,10 +250,15 @@ write_rows(struct sql_batch *b, bool last)
 	if (b->ch->conflict != SQL_DO_ERROR)
 		b->postponed = NEW_N(b->arena, struct sql_edit *, b->n + 1);
 	TRY(write_edits(b, all, b->n, last));
-	n = b->n_postponed;
-	b->n_postponed = 0;
-	for (uint32_t i = 0; i < n; i++)
-		TRY(write_edits(b, &b->postponed[i], 1, last && i + 1 == n));
+	while (b->n_postponed) {
+		uint32_t n = b->x->src->stepwise ? 1 : b->n_postponed;
+
+		memcpy(all, b->postponed, n * sizeof *all);
+		b->n_postponed -= n;
+		memmove(b->postponed, b->postponed + n,
+		    b->n_postponed * sizeof *all);
+		TRY(write_edits(b, all, n, last));
+	}
 	TRY(keep_returning(b));
 	b->writing = false;
 	return NULL;

@@ -83,10 +83,18 @@ struct err *sql_lock_writes(struct sql_source *src, struct arena *a,
 /* ---- exec_conflict.c ---- */
 /* Returns how ON CONFLICT first looks up the keys of the batch. */
 struct sql_get_req sql_conflict_lookup(const struct sql_batch *b);
-/* Leaves the last rows of a round until all others are written. */
-void sql_postpone(struct sql_batch *b, struct sql_edit *const *es, uint32_t n);
+struct sql_lock_batch;
+/* Precedes a wait for the row es[at]. If the rows have an order, the earlier
+ * ones are written first, since they may fail or conflict with it. It then
+ * postpones the others, cuts them from the batch, and returns true. */
+bool sql_postpone_wait(struct sql_batch *b, struct sql_lock_batch *batch,
+    struct sql_edit *const *es, size_t at);
 
 /* ---- skip_order.c ---- */
+/* Locks all keys of those of n proposed rows that have met no row. Clears *all
+ * if another row has taken a key of DO NOTHING. */
+struct err *sql_lock_new_rows(struct sql_batch *b, struct sql_edit *const *es,
+    uint32_t n, bool *busy, bool *all);
 /* DO NOTHING: sets `old` of those of *n > 0 proposed rows that conflict. It may
  * lock the keys of the others, and postpone the last rows, which lowers *n. */
 struct err *sql_find_skipped(

@@ -3,8 +3,7 @@
  * A skipped row is not locked, so its conflict can end while the statement
  * waits for another row. The statement therefore skips a row only after all its
  * waits for earlier ones: each row is an item of sql/constraint/lock_order.h,
- * which either conflicts or gets its keys locked. After a row that violates
- * another key than the clause's, no row is awaited. */
+ * which either conflicts or gets its keys locked. */
 #include <stdlib.h>
 
 #include "sql/constraint/lock_order.h"
@@ -16,7 +15,6 @@ struct skipping {
 	struct sql_batch *b;
 	struct sql_edit **es;
 	bool examined; /* all rows are, and nothing has happened since */
-	uint32_t decided;
 };
 
 static struct err *
@@ -27,13 +25,10 @@ examine(struct sql_batch *b, struct sql_edit **es, uint32_t n, bool *busy)
 	return sql_find_met(b->x, b->table, b->arena, es, n, &how);
 }
 
-/* Clears *all if another row has taken one of the clause's keys. Any other
- * taken key stops a batch that is locked in the order of its rows. */
-static struct err *
-lock_new_rows(struct skipping *s, struct sql_edit *const *es, uint32_t n,
+struct err *
+sql_lock_new_rows(struct sql_batch *b, struct sql_edit *const *es, uint32_t n,
     bool *busy, bool *all)
 {
-	struct sql_batch *b = s->b;
 	struct sql_edit **new = NEW_N(b->arena, struct sql_edit *, n);
 	struct sql_writes ws = {0};
 	uint32_t k = 0;
@@ -45,14 +40,7 @@ lock_new_rows(struct skipping *s, struct sql_edit *const *es, uint32_t n,
 		TRY((b->table->partitioning.strategy ? sql_route_new_row_writes
 						     : sql_new_row_writes)(
 		    b->x, b->table, b->arena, new, k, &ws));
-	TRY(sql_lock_writes(b->x->src, b->arena, ws, busy, all));
-	for (uint32_t i = 0; i < ws.n && *all; i++)
-		if (ws.items[i].result == SQL_WRITE_EXISTS &&
-		    es[0]->order == SQL_IN_GIVEN_ORDER) {
-			s->batch.stop = true;
-			s->decided = (uint32_t)(es - s->es) + n;
-		}
-	return NULL;
+	return sql_lock_writes(b->x->src, b->arena, ws, busy, all);
 }
 
 static int
@@ -85,13 +73,15 @@ decide_some(struct sql_lock_batch *batch, size_t from, size_t n, bool *busy)
 
 	if (n > 1 && !busy)
 		return decide_in_turn(s);
+	if (!busy && sql_postpone_wait(s->b, batch, s->es, from))
+		return NULL;
 	for (int tries = 0; tries < SQL_RETRY_MAX; tries++) {
 		bool all = true;
 
 		if (!s->examined)
 			TRY(examine(s->b, es, (uint32_t)n, busy));
 		s->examined = false;
-		TRY(lock_new_rows(s, es, (uint32_t)n, busy, &all));
+		TRY(sql_lock_new_rows(s->b, es, (uint32_t)n, busy, &all));
 		if (all)
 			return NULL;
 	}
@@ -113,7 +103,7 @@ struct err *
 sql_find_skipped(struct sql_batch *b, struct sql_edit **es, uint32_t *count)
 {
 	const uint32_t n = *count;
-	struct skipping s = {.b = b, .es = es, .decided = n};
+	struct skipping s = {.b = b, .es = es};
 	bool busy = false;
 	struct err *e = examine(b, es, n, n > 1 ? &busy : NULL);
 
@@ -131,7 +121,6 @@ sql_find_skipped(struct sql_batch *b, struct sql_edit **es, uint32_t *count)
 		return e;
 	ASSERT(s.batch.order != SQL_IN_KEY_ORDER);
 	TRY(sql_lock_in_order(&s.batch));
-	sql_postpone(b, es + s.decided, n - s.decided);
-	*count = s.decided;
+	*count = (uint32_t)s.batch.n;
 	return NULL;
 }

@@ -265,20 +265,45 @@ sql_route_new_row_writes(struct sql_exec *x, const struct cl_table *t,
 	return new_row_writes(&gs, pieces, out);
 }
 
+static void
+move_to_front(struct groups *gs, const struct sql_leaf *leaf)
+{
+	struct group *before = NULL, *g = gs->first;
+
+	for (; g->leaf != leaf; g = g->next)
+		before = g;
+	if (!before)
+		return;
+	before->next = g->next;
+	if (gs->last == g)
+		gs->last = before;
+	g->next = gs->first;
+	gs->first = g;
+}
+
 /* The groups are written one after the other. So this first locks the keys of
  * an INSERT in the order of its rows. An upsert has done that in its lookup.
- * Clears *all as sql_source_ops.lock_writes does. */
+ * The group of the first duplicate goes ahead, so that no wait precedes the
+ * error. Clears *all as sql_source_ops.lock_writes does. */
 static struct err *
-lock_new_rows(const struct groups *gs, const struct piece *pieces, bool *all)
+lock_new_rows(struct groups *gs, const struct piece *pieces, bool *all)
 {
 	struct sql_source *src = gs->x->src;
+	uint32_t first = UINT32_MAX;
 	struct sql_writes ws;
 
 	if (gs->first == gs->last || pieces->edit.order == SQL_IN_KEY_ORDER ||
 	    pieces->edit.upsert || !sql_takes_locks(src, gs->arena))
 		return NULL;
 	TRY(new_row_writes(gs, pieces, &ws));
-	return sql_lock_writes(src, gs->arena, ws, NULL, all);
+	TRY(sql_lock_writes(src, gs->arena, ws, NULL, all));
+	for (uint32_t i = 0; i < ws.n; i++)
+		if (ws.items[i].result == SQL_WRITE_EXISTS &&
+		    ws.items[i].edit < first)
+			first = ws.items[i].edit;
+	if (first != UINT32_MAX)
+		move_to_front(gs, pieces[first].leaf);
+	return NULL;
 }
 
 /* Leaves in each group the edits that were not done. */

@@ -67,7 +67,8 @@ enum gw_intent {
 	GW_TO_WRITE = 1,
 	GW_TO_READ_IN_BLOCK = 2,
 	GW_TO_OPEN_CURSOR = 4,
-	/* The next two are only of READ COMMITTED transactions that can write.
+	/* The next two are only of transactions that can write, and have no
+	 * lasting snapshot yet.
 	 */
 	GW_TO_READ_THEN_WRITE = 8,
 	GW_TO_READ_LAZILY = 16, /* by a cursor that cannot read ahead */

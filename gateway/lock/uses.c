@@ -525,6 +525,7 @@ stake_of(const struct gw_uses *u, const struct use *x,
 	    x->write.first_statement != u->statement)
 		return GW_STAKE_FAILURE;
 	if (x->read.first_portal && x->may_write_later && !u->timed_out &&
+	    !u->in_snapshot &&
 	    (misses_rows || (cursor && wanted & GW_BREAKS_CURSORS)) &&
 	    !mutate("losing_reader_overtaken"))
 		return GW_STAKE_FAILURE;

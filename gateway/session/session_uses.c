@@ -69,8 +69,17 @@ reads_strictly(const struct gw_session *s)
 	       !mutate("strict_reader_passes");
 }
 
-/* `p` is NULL before Execute. A reader that has a snapshot already would lose
- * its table by waiting for a change. */
+/* A reader that has a snapshot already would lose its table by waiting for a
+ * change. The first one of a block takes its snapshot after the wait, and would
+ * lose the table by passing, if it then wrote to it. */
+static bool
+passes_for_snapshot(const struct gw_session *s)
+{
+	return is_in_snapshot(s) &&
+	       (s->snapshot || s->implicit || !reads_strictly(s));
+}
+
+/* `p` is NULL before Execute. */
 static unsigned
 intent_of_statement(const struct gw_session *s, const struct gw_statement *st,
     const struct gw_portal *p)
@@ -87,7 +96,7 @@ intent_of_statement(const struct gw_session *s, const struct gw_statement *st,
 	/* REFRESH cannot restart either, once it holds its view. */
 	if (st->stmt->kind == SQL_STMT_REFRESH)
 		to |= GW_TO_OPEN_CURSOR;
-	if (!may_write || d->read_only || is_in_snapshot(s) ||
+	if (!may_write || d->read_only || passes_for_snapshot(s) ||
 	    (q && q->as_of) || (p && gw_nested_reads_as(s, p)) ||
 	    (d->compat_level && d->compat_level < CL_FEATURE_TABLE_USERS))
 		return to;

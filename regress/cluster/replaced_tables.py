@@ -129,6 +129,31 @@ def a_first_statement_whose_trigger_waits_takes_a_later_snapshot():
     equal(owner.run("select t.v, other.v from t join other using (id)"), [(1, 1)])
 
 
+@claim
+def a_first_query_waits_for_a_migration_so_that_its_block_can_write():
+    for begin, (change, table, wanted) in itertools.product(
+            (REPEATABLE, SERIALIZABLE),
+            ((RELOAD, "t", [(5,)]), (REWRITE, "t", [(0,), (0,)]),
+             ("truncate leaf2; insert into tree values (2, 0)", "tree", [(0,), (0,)]))):
+        owner, user = fresh(), Session(begin)
+        owner.cur.execute("begin;" + change)
+        for passes in ("select", "set transaction read only",
+                       "set local skaidb.compatibility_level = 11"):
+            equal(Session(begin + passes).run(f"select v from {table}; commit"), None)
+        done = user.blocked(f"select v from {table}", owner)
+        equal((owner.run("commit"), done.result(),
+               user.run(f"update {table} set v = 1; commit")), (None, wanted, None))
+
+
+@claim
+def a_statement_that_waits_for_a_detach_uses_the_remaining_partitions():
+    owner, user = fresh(), Session(REPEATABLE + "select")
+    owner.cur.execute("begin; alter table tree detach partition leaf2")
+    done = user.blocked("update tree set v = 1 returning k", owner)
+    equal((owner.run("commit"), done.result(), user.run("table tree")),
+          (None, [(1,)], [(1, 1)]))
+
+
 cluster = Cluster(nodes=1, gateways=2)
 sessions = Sessions(cluster)
 Session = sessions.open

@@ -410,7 +410,7 @@ def only_a_reader_that_may_write_waits_for_an_uncommitted_truncate():
         with at_work(owner):
             for first in ("", "begin read only;",
                           BEGIN_11 + "set local lock_timeout = 20;",
-                          "begin isolation level repeatable read;",
+                          "begin isolation level repeatable read; select;",
                           "set local skaidb.compatibility_level = 10;"):
                 equal((first, user.run(first + COUNT)), (first, [(3000,)]))
                 user.run("rollback")

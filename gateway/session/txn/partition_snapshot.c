@@ -288,7 +288,8 @@ struct places {
 	/* If no transaction held the tree, the items are listed only once it
 	 * has changed. Until then this is the catalog of the first read. */
 	const struct cl_catalog *unlisted;
-	uint32_t root; /* its id there */
+	uint32_t root;   /* its id there */
+	uint64_t portal; /* of the first read */
 };
 
 /* Returns t without the transaction's own changes, which ROLLBACK TO may undo.
@@ -442,13 +443,16 @@ check_repeatable(struct gw_portal *p, const struct cl_table *t)
 	if (!snap->trees)
 		snap->trees = map_new(snap->arena);
 	first = map_get(snap->trees, MAP_KEY(&oid));
-	if (!first) {
-		map_put(snap->trees, MAP_KEY(&oid),
-		    first_places(p, snap->arena, t));
+	if (first && first->unlisted && is_untouched(p, first->unlisted, t))
+		return NULL;
+	/* A statement that has restarted has used no rows of its first attempt.
+	 */
+	if (!first || first->portal == p->run->number) {
+		first = first_places(p, snap->arena, t);
+		first->portal = p->run->number;
+		map_put(snap->trees, MAP_KEY(&oid), first);
 		return NULL;
 	}
-	if (first->unlisted && is_untouched(p, first->unlisted, t))
-		return NULL;
 	if (first->unlisted)
 		list_places(p, snap->arena, first);
 	grown = committed_size(p, tree_of(p->arena, p->env.catalog, t)) >

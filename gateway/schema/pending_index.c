@@ -27,8 +27,10 @@ bool
 gw_pending_uses_rows(const struct gw_stmt *s, uint32_t table)
 {
 	const struct gw_pending *p = s->pending;
+	bool restamps = !gw_has_level(s, CL_FEATURE_ONLINE_DDL);
 
-	return p->block && (p->reads || gw_rowlocks_in_table(s->locks, table) ||
+	return p->block && ((p->reads && restamps) ||
+			       gw_rowlocks_in_table(s->locks, table) ||
 			       gw_overlay_count(gw_overlay_now(p->block), table,
 				   STR_NONE, STR_NONE));
 }

@@ -154,6 +154,33 @@ def a_statement_that_waits_for_a_detach_uses_the_remaining_partitions():
           (None, [(1,)], [(1, 1)]))
 
 
+@claim
+def reindex_in_a_snapshot_leaves_the_rows_to_other_snapshots():
+    for begin in REPEATABLE, SERIALIZABLE:
+        owner, user = fresh(), Session(REPEATABLE + "select")
+        owner.cur.execute(begin + "select from t where code = 1; reindex table t")
+        equal((owner.run("update t set v = 1 where code = 2 returning id"),
+               owner.run("commit"), user.run("select id, v from t where code = 2")),
+              ([(2,)], None, [(2, 0)]), begin)
+        equal(owner.run("insert into t values (3, 2, 0)"), "23505")
+
+
+@claim
+def a_new_unique_index_does_not_make_a_serializable_reader_a_writer():
+    for write, wanted in ("", None), ("update other set v = 2;", "40001"):
+        owner, rival = fresh(), Session()
+        owner.cur.execute(SERIALIZABLE + "table t; select from tree where v = 0")
+        rival.cur.execute("update tree set v = 1")
+        equal(owner.run(f"create unique index on t (v, id); {write} commit"), wanted)
+    owner = fresh()
+    equal([owner.run(sql) for sql in (
+        SERIALIZABLE + "select from t where v = 0; create unique index on t (v, code);"
+        "alter table t drop constraint t_code_key; update t set v = 1 where id = 2",
+        "savepoint s; insert into t values (3, 1, 0)", "rollback to s; commit",
+        "insert into t values (3, 2, 1)", "insert into t values (3, 2, 0)")],
+          [None, "23505", None, "23505", None])
+
+
 cluster = Cluster(nodes=1, gateways=2)
 sessions = Sessions(cluster)
 Session = sessions.open

@@ -269,8 +269,7 @@ lacks_pkey_order(const struct gw_portal *p, const struct cl_table *t)
 
 enum method {
 	COPY_INDEXES,
-	/* A block could not use a new index that is younger than its snapshot,
-	 * and would have to buffer all entry rows of a table whose rows it
+	/* A block would have to buffer all entry rows of a table whose rows it
 	 * uses. But a rewrite cannot keep the rows of an older snapshot. */
 	PREFER_REWRITE,
 	REWRITE
@@ -284,8 +283,8 @@ method_for(const struct reindexing *x, const struct cl_table *t)
 	const struct cl_catalog *c = x->p->env.catalog;
 	bool in_block = gw_pending_in_block(s);
 	bool uses_rows = in_block && gw_pending_uses_rows(s, t->id);
-	bool prefers = gw_txn_info(x->p->session).snapshot != NULL;
-	bool deferred;
+	bool has_snapshot = gw_txn_info(x->p->session).snapshot != NULL;
+	bool deferred, prefers = false;
 	const struct cl_index *index;
 
 	if (x->rewrites || cl_id_is_temp(t->id))
@@ -293,14 +292,15 @@ method_for(const struct reindexing *x, const struct cl_table *t)
 	if (x->concurrently)
 		return COPY_INDEXES;
 	if (!gw_has_level(s, CL_FEATURE_ONLINE_DDL) || t->unverified ||
-	    t->outdated || (!in_block && (prefers || gw_pending_active(s))) ||
+	    t->outdated ||
+	    (!in_block && (has_snapshot || gw_pending_active(s))) ||
 	    lacks_pkey_order(x->p, t))
 		return REWRITE;
 	/* Only a rewrite leaves out the entries of rows with deferred checks.
 	 */
 	deferred = sql_deferred_pending(x->p->arena, x->p->env.deferred,
 	    cl_table_oid(t), &(struct sql_deferred_check){0});
-	if (deferred && (prefers || !gw_pending_uses_rows(s, t->id)))
+	if (deferred && (has_snapshot || !gw_pending_uses_rows(s, t->id)))
 		return REWRITE;
 	for (size_t at = 0; (index = cl_index_each(c, t->id, &at));) {
 		bool buffers = uses_rows && cl_index_has_entries(index);

@@ -332,6 +332,8 @@
 #define CL_FEATURE_COVERING_INDEXES 12u
 /* A batch of notifications lists the channels of its sender's open commits. */
 #define CL_FEATURE_ANNOUNCED_CHANNELS 12u
+/* The relay knows relay_send.omits. */
+#define CL_FEATURE_OWN_LETTERS 12u
 /* Row locks outlast a failed precondition, and a transaction ends only when the
  * nodes have released them. */
 #define CL_FEATURE_ORDERED_UNLOCK 12u

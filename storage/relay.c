@@ -632,7 +632,7 @@ post(struct st_relay *y, const struct cl_relay_send *m, struct send *s)
 		struct worker *w = LIST_ENTRY(n, struct worker, link);
 		struct delivery *d;
 
-		if ((m->to && m->to != w->id) ||
+		if ((m->to && m->to != w->id) || m->omits == w->id ||
 		    (m->kind == CL_MSG_NOTIFY && !w->listening))
 			continue;
 		d = NEW(s->arena, struct delivery);

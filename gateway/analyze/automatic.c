@@ -88,7 +88,9 @@ gw_analyze_announce(struct gw_worker *w)
 	m.tables = arena_dup(a, z->news, m.n_tables * sizeof *z->news);
 	/* A worker that misses it finds out by its next background check. */
 	(void)gw_relay_send(w->relay, a,
-	    &(struct gw_letter){0, CL_MSG_ANALYZED, &m, now_us(z) + LETTER_US});
+	    &(struct gw_letter){.kind = CL_MSG_ANALYZED,
+		.msg = &m,
+		.deadline_us = now_us(z) + LETTER_US});
 	arena_free(a);
 }
 

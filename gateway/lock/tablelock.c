@@ -650,15 +650,33 @@ gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
 	return gw_has_level(s, CL_FEATURE_OBJECT_LOCKS) ? lock(&k) : NULL;
 }
 
-struct err *
-gw_table_lock_at_manager(struct gw_stmt *s, struct arena *a,
-    const struct cl_table *t, enum cl_table_mode mode)
+static struct err *
+lock_at_manager(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    enum cl_table_mode mode, bool nowait)
 {
 	struct locking k = locking_of(s, a, t->id, t->name, mode);
 
 	k.oid = cl_table_oid(t);
 	k.has_rows = false;
+	k.nowait = nowait;
 	return lock(&k);
+}
+
+struct err *
+gw_table_lock_at_manager(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, enum cl_table_mode mode)
+{
+	return lock_at_manager(s, a, t, mode, false);
+}
+
+struct err *
+gw_table_try_at_manager(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, enum cl_table_mode mode, bool *granted)
+{
+	struct err *e = lock_at_manager(s, a, t, mode, true);
+
+	*granted = !e;
+	return err_is(e, ERRCODE_LOCK_NOT_AVAILABLE) ? NULL : e;
 }
 
 struct err *

@@ -31,9 +31,12 @@ struct err *gw_table_lock_for_ddl(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, uint64_t writers_us);
 
 /* The two steps of that lock, for a caller that waits for the writers itself.
- * *granted is false if the table still has row locks after `wait_us`. */
+ * *granted is false if the manager would make it wait, or if the table still
+ * has row locks after `wait_us`. */
 struct err *gw_table_lock_at_manager(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, enum cl_table_mode mode);
+struct err *gw_table_try_at_manager(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, enum cl_table_mode mode, bool *granted);
 struct err *gw_table_try_barriers(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, uint64_t wait_us, bool *granted);
 

@@ -480,6 +480,42 @@ send_once(struct gw_relay *r, struct arena *a, struct cl_relay_send *m,
 	return answers_of(&call);
 }
 
+static bool
+omits_self(const struct gw_relay *r, const struct gw_letter *letter)
+{
+	return letter->unordered && gw_relay_is_strict(r) &&
+	       gw_level(r->w) >= CL_FEATURE_OWN_LETTERS &&
+	       !r->w->conf->no_shortcuts;
+}
+
+/* As send_once, but this worker handles the letter at once. The reply shows the
+ * catalog version in place of the poll that would have brought the letter. */
+static const struct cl_relay_sent *
+send_to_others(struct gw_relay *r, struct arena *a, struct cl_relay_send m,
+    const struct gw_letter *letter)
+{
+	const struct cl_relay_sent *others;
+	struct cl_relay_sent *all;
+	struct buf own;
+
+	buf_init(&own, a);
+	if (!mutate("own_letter_skipped"))
+		r->events.letter(r->events.arg, m.kind, letter->msg, &own);
+	m.omits = r->id;
+	if (!(others = send_once(r, a, &m, letter->deadline_us)))
+		return NULL;
+	r->required = gw_catalog_shown(r->w->catalog);
+	if (!own.len)
+		return others;
+	all = arena_dup(a, others, sizeof *all);
+	all->answers = NEW_N(a, struct cl_relay_answer, ++all->n_answers);
+	all->answers[0] =
+	    (struct cl_relay_answer){.id = r->id, .body = buf_view(&own)};
+	for (uint32_t i = 0; i < others->n_answers; i++)
+		all->answers[i + 1] = others->answers[i];
+	return all;
+}
+
 const struct cl_relay_sent *
 gw_relay_send(
     struct gw_relay *r, struct arena *a, const struct gw_letter *letter)
@@ -489,7 +525,9 @@ gw_relay_send(
 
 	while (!r->stop && now_us(r) < letter->deadline_us) {
 		if (r->peer && gw_relay_possible(r))
-			sent = send_once(r, a, &m, letter->deadline_us);
+			sent = omits_self(r, letter)
+				   ? send_to_others(r, a, m, letter)
+				   : send_once(r, a, &m, letter->deadline_us);
 		if (sent)
 			break;
 		/* The poll finds out where the relay is now. */
@@ -594,7 +632,8 @@ gw_relay_announce_catalog(struct gw_relay *r)
 {
 	struct gw_letter letter = {.kind = CL_LETTER_CATALOG,
 	    .msg = &(struct cl_ping){0},
-	    .deadline_us = now_us(r) + CL_CATALOG_LEASE_US};
+	    .deadline_us = now_us(r) + CL_CATALOG_LEASE_US,
+	    .unordered = true};
 	bool cancelled = false;
 	struct arena *a;
 

@@ -10,7 +10,8 @@
 struct gw_outage;
 struct gw_relay;
 
-/* Called by the polling fiber. None of them may wait. */
+/* Called by the polling fiber, or by a letter's sender. None of them may wait.
+ */
 struct gw_relay_events {
 	/* Handles a letter, and may encode an answer into `answer`. A letter
 	 * can arrive twice. `msg` lasts until the call returns. */
@@ -65,6 +66,9 @@ struct gw_letter {
 	uint16_t kind;
 	const void *msg; /* at most CL_RELAY_BODY_MAX bytes when encoded */
 	uint64_t deadline_us;
+	/* This worker may handle it before the relay has ordered it among other
+	 * letters, which saves a poll. Only with `to` 0. */
+	bool unordered;
 };
 /* Sends a letter, retrying across relay changes, until all addressees have
  * answered or left the roster. Returns the answers in `a`; NULL at the deadline

@@ -63,8 +63,10 @@ await_notes(const struct gw_user_wait *w)
 		uint64_t until_us = s->deadline_us + CL_RELAY_SILENT_US;
 		const struct cl_relay_sent *sent =
 		    gw_relay_send(s->worker->relay, w->arena,
-			&(struct gw_letter){0, CL_MSG_USERS_GET, &m,
-			    until_us < s->end_us ? until_us : s->end_us});
+			&(struct gw_letter){.kind = CL_MSG_USERS_GET,
+			    .msg = &m,
+			    .deadline_us =
+				until_us < s->end_us ? until_us : s->end_us});
 
 		if (!sent)
 			return gw_relay_unreached(s, w->arena);

@@ -14,7 +14,9 @@
 #include <stdlib.h>
 
 /* How long the first attempt keeps new users waiting. */
-#define PAUSE_US    20000u
+#define PAUSE_US 20000u
+/* How long a silent worker can prolong the attempt without a pause. */
+#define AT_ONCE_US  100000u
 #define POLL_MIN_US 1000u
 #define POLL_MAX_US 100000u
 /* Between two searches of the waits-for graph. */
@@ -39,7 +41,10 @@ static const struct cl_relay_sent *
 send_letter(struct gw_worker *w, struct arena *a, uint32_t witness,
     const struct cl_users_get *m, uint64_t deadline_us)
 {
-	struct gw_letter letter = {0, CL_MSG_USERS_GET, m, deadline_us};
+	struct gw_letter letter = {.kind = CL_MSG_USERS_GET,
+	    .msg = m,
+	    .deadline_us = deadline_us,
+	    .unordered = !m->since};
 
 	if (!witness)
 		return gw_relay_send(w->relay, a, &letter);
@@ -702,6 +707,26 @@ close_gate(
 	return run_round(w, &g->letter, now_us(w) + pause_us, drained);
 }
 
+/* Sets the barriers behind a drained gate, or else opens it. */
+static struct err *
+end_attempt(struct waiting *w, struct err *e, bool drained, uint64_t pause_us,
+    struct gw_gate **out, uint32_t *busy)
+{
+	const struct gw_user_wait *x = w->what;
+
+	for (uint32_t i = 0;
+	     !e && drained && !x->spares_locks && i < x->n_tables; i++) {
+		e = gw_table_try_barriers(
+		    w->stmt, x->arena, x->tables[i], pause_us, &drained);
+		*busy = drained ? 0 : x->tables[i]->id;
+	}
+	if (e || !drained)
+		gw_gate_open(out);
+	else
+		(*out)->owner = w->stmt->ops;
+	return e;
+}
+
 /* Closes a gate for about `pause_us`, and leaves it closed if all users end in
  * that time. *busy is a table in which the nodes still have row locks, such as
  * those of a gateway that has left the roster; or 0. */
@@ -722,17 +747,27 @@ try_pause(
 			e = close_gate(at, pause_us, out, &drained);
 	if (!e && drained)
 		e = close_gate(w, pause_us, out, &drained);
-	for (uint32_t i = 0;
-	     !e && drained && !x->spares_locks && i < x->n_tables; i++) {
-		e = gw_table_try_barriers(
-		    w->stmt, x->arena, x->tables[i], pause_us, &drained);
-		*busy = drained ? 0 : x->tables[i]->id;
+	return end_attempt(w, e, drained, pause_us, out, busy);
+}
+
+/* Most changes meet no user. So the first attempt does not look for any before
+ * it closes the gate, and gives up where the others would wait. */
+static struct err *
+try_at_once(struct waiting w, struct gw_gate **out, uint32_t *busy)
+{
+	const struct gw_user_wait *x = w.what;
+	bool drained = true;
+	struct err *e;
+
+	for (uint32_t i = 0; i < x->n_tables; i++) {
+		TRY(gw_table_try_at_manager(
+		    w.stmt, x->arena, x->tables[i], x->mode, &drained));
+		if (!drained)
+			return NULL;
 	}
-	if (e || !drained)
-		gw_gate_open(out);
-	else
-		(*out)->owner = w->stmt->ops;
-	return e;
+	w.until_us = least(w.until_us, now_us(&w) + AT_ONCE_US);
+	e = close_gate(&w, 0, out, &drained);
+	return end_attempt(&w, e, drained, PAUSE_US, out, busy);
 }
 
 /* Between two attempts the change has no lock and no gate, so a long
@@ -743,18 +778,21 @@ gw_users_exclude(struct gw_user_wait *what, struct gw_gate **out)
 {
 	struct gw_rowlocks *locks = what->n_tables ? what->stmt->locks : NULL;
 	struct waiting w;
+	uint64_t pause_us;
 
 	*out = NULL;
 	if (!what->n)
 		return NULL;
 	TRY(begin_waiting(&w, what));
 	add_witnesses(&w);
-	for (uint64_t pause_us = PAUSE_US; now_us(&w) < w.until_us;) {
+	pause_us = w.next || w.stmt->worker->conf->no_shortcuts ? PAUSE_US : 0;
+	while (now_us(&w) < w.until_us) {
 		uint32_t before = locks ? gw_rowlocks_savepoint(locks) : 0;
 		uint32_t busy = 0;
-		bool drained;
+		bool drained = false;
 
-		TRY(await_present(&w, &drained));
+		TRY(pause_us ? await_present(&w, &drained)
+			     : try_at_once(w, out, &busy));
 		if (drained)
 			TRY(try_pause(&w, pause_us, out, &busy));
 		if (*out)
@@ -764,7 +802,9 @@ gw_users_exclude(struct gw_user_wait *what, struct gw_gate **out)
 		if (busy)
 			TRY(gw_table_await_writers(
 			    w.stmt, what->arena, busy, WORLD_FOREVER / 2));
-		if (!mutate("pause_never_grows"))
+		if (!pause_us)
+			pause_us = PAUSE_US;
+		else if (!mutate("pause_never_grows"))
 			pause_us = least(2 * pause_us, WORLD_FOREVER / 4);
 	}
 	return NULL;

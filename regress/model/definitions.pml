@@ -42,7 +42,15 @@ active proctype world() {
 #endif
 		}
 	:: atomic { !committed -> committed = true; patience = LEASE }
+#if SENDER
+	:: atomic { committed && !posted && !old_leases -> posted = true;
+#ifndef REPLY_IGNORED
+		required = true
+#endif
+		}
+#else
 	:: atomic { committed && !posted && !old_leases -> posted = true; addressed = listed }
+#endif
 	:: atomic { committed && (!patience || (posted && (answered || !addressed))) ->
 		acknowledged = true }
 	/* A statement starts. */

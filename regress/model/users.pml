@@ -7,6 +7,7 @@ bool closed[WORKERS], needs_change[WORKERS];	/* its gate */
 bool uses[WORKERS], waits[WORKERS], overtaken[WORKERS];	/* its one session */
 bool lasting[WORKERS], was_idle;	/* the gate of a TRUNCATE, and its owner */
 bool needs_rows[WORKERS];	/* its write is more than an INSERT */
+bool retries;			/* the first attempt does not wait for users */
 bool truncates, failed;		/* the change; it has lost a deadlock */
 
 #if LOCKERS
@@ -134,7 +135,7 @@ inline exclude() {
 	do
 	:: for (i : 0 .. WORKERS - 1) {
 			if
-			:: GONE(i)
+			:: GONE(i) || !retries
 			:: waits[i] && truncates && LOSES(i) -> goto deadlock
 			fi
 		};
@@ -148,8 +149,8 @@ inline exclude() {
 				drained = drained && GONE(i) }
 		};
 		if
-		:: drained -> break
-		:: else -> open_gates()
+		:: drained -> retries = false; break
+		:: else -> retries = true; open_gates()
 		fi
 	od
 }

@@ -46,7 +46,10 @@ ask_for_uses(
     struct gw_lock_list *l, uint64_t to, uint32_t skip, uint64_t deadline_us)
 {
 	const struct cl_uses_get m = {l->only_waits, skip};
-	const struct gw_letter letter = {to, CL_MSG_USES_GET, &m, deadline_us};
+	const struct gw_letter letter = {.to = to,
+	    .kind = CL_MSG_USES_GET,
+	    .msg = &m,
+	    .deadline_us = deadline_us};
 
 	return gw_relay_send(l->worker->relay, l->arena, &letter);
 }

@@ -10,6 +10,7 @@
 #include "cluster/shape.h"
 #include "expr/sample/sample.h"
 #include "gateway/analyze/sample_keys.h"
+#include "gateway/kv/first_row.h"
 #include "gateway/kv/source.h"
 #include "gateway/worker/latency.h"
 #include "gateway/worker/stats.h"
@@ -74,31 +75,15 @@ gw_committed_rows(struct gw_stmt *s, const struct cl_table *t)
 	return gw_sum_leaves(s->catalog, t, leaf_rows, &s);
 }
 
-/* An ordered scan waits at every group, and also finds the leaders. */
+/* The scan waits at every group, and also finds the leaders. */
 static bool
 scan_groups(struct gw_stmt s, const struct cl_table *t,
     enum cl_consistency consistency, uint64_t wait_us)
 {
-	struct sql_scan_req what = {
-	    .table = t, .limit = 1, .ordered = true, .all_at_once = true};
-	struct arena *a = arena_new(s.worker->world->arena, "barrier");
-	struct sql_source *source;
-	struct sql_scan *scan;
-	struct sql_row row;
-	bool more, done = false;
-
 	s.consistency = consistency;
 	s.snapshot = NULL;
-	s.trace = NULL;
-	s.as_role = 0;
 	gw_stmt_end_by(&s, gw_plan_deadline(&s, wait_us));
-	source = gw_source_new(a, &s);
-	if (!source->ops->scan_open(source, a, &what, &scan)) {
-		done = !source->ops->scan_next(scan, a, &row, &more);
-		source->ops->scan_close(scan);
-	}
-	arena_free(a);
-	return done;
+	return gw_scan_first_row(s, t) != GW_ROW_UNKNOWN;
 }
 
 static bool

@@ -289,8 +289,8 @@ gw_affected_newcomers_by_rule(struct gw_user_wait *w,
 	add_ancestors_and_end(&o, w, rule, GW_NEWCOMERS_ABOVE);
 }
 
-/* Unlike that of TRUNCATE, the new table of a rewrite exists already. No reader
- * of a materialized view goes on to write it. */
+/* Unlike that of TRUNCATE, the new table of a rewrite exists already or keeps
+ * its generation. No reader of a materialized view goes on to write it. */
 void
 gw_affected_newcomers(struct gw_user_wait *w, const struct cl_catalog *from,
     const struct cl_catalog *to, uint32_t id)
@@ -309,7 +309,8 @@ gw_affected_newcomers(struct gw_user_wait *w, const struct cl_catalog *from,
 	    (x && cl_catalog_index(to, id)))
 		return;
 	is = cl_relation_by_oid(to, cl_object_oid(was));
-	if (!is || !cl_catalog_table(from, is->id))
+	if (!is || (!cl_catalog_table(from, is->id) &&
+		       !gw_keeps_rows(&was->u.table, &is->u.table)))
 		gw_affected_newcomers_by_rule(
 		    w, from, &was->u.table, GW_RULE_REMOVES_ROWS);
 	else if (x || is->id != was->id)

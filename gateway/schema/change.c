@@ -85,6 +85,19 @@ is_announced(const struct gw_stmt *s)
 	return s->pending && s->pending->announced;
 }
 
+/* A change that has met rows may now copy them online, and so gives up all that
+ * stops the table's users. */
+static enum result
+give_way(struct gw_change *ch, struct gw_change_locks *own)
+{
+	if (!ch->n_empty || !ch->found_rows)
+		return LOST_RACE;
+	if (own->of)
+		gw_pending_unlock_readers(ch->stmt->pending, own->savepoint);
+	gw_change_unlock(own);
+	return DECIDE_AGAIN;
+}
+
 static struct err *
 carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
     enum result *result)
@@ -155,7 +168,7 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 		gw_gate_open(&own->gate);
 	TRY(drops.n && !again ? gw_fence_before_drop(ch, drops, e) : e);
 	if (again) {
-		*result = LOST_RACE;
+		*result = give_way(ch, own);
 		return NULL;
 	}
 	apply_temp(ch);
@@ -300,12 +313,13 @@ static struct err *
 run(struct gw_stmt *s, struct arena *a, struct gw_change_locks *own,
     struct err *(*decide)(struct gw_change *ch, void *arg), void *arg)
 {
-	bool confirmed = false, was_valid = false;
+	bool confirmed = false, was_valid = false, found_rows = false;
 	unsigned disturbed = 0;
 
 	for (unsigned tries = 1;; tries++) {
 		uint64_t version = gw_catalog_version(s->worker->catalog);
-		struct gw_change ch = {.stmt = s, .arena = a};
+		struct gw_change ch = {
+		    .stmt = s, .arena = a, .found_rows = found_rows};
 		enum result result = DONE;
 		struct err *e;
 
@@ -333,6 +347,7 @@ run(struct gw_stmt *s, struct arena *a, struct gw_change_locks *own,
 		was_valid |= result == DONE && !e;
 		if (result == DONE && !e && !ch.nothing)
 			e = carry_out(&ch, own, tries > PAUSES, &result);
+		found_rows = ch.found_rows;
 		/* The feature level, for one, may have risen since. */
 		if (result == NOT_PROPOSABLE && !confirmed) {
 			confirmed = true;

@@ -51,7 +51,8 @@ bool gw_pending_is_large(
     struct gw_change *ch, const struct gw_claims *claims, bool losing);
 /* Whether other sessions would go on writing under the change's holds. */
 bool gw_pending_exposes(struct gw_change *ch, const struct gw_claims *claims);
-/* Records the change as pending. *again: another change came first. */
+/* Records the change as pending. *again: another change came first, or a table
+ * that it took for empty has rows. */
 struct err *gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
     const struct gw_claims *claims, bool *again);
 

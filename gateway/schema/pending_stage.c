@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/schema/empty.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
@@ -141,17 +142,19 @@ only_stricter(
 	return str_eq(encoded(a, &o), h->before);
 }
 
-/* A table that is new and has only rows of the write set needs no backfill. On
+/* A table that is empty, or is new and has only rows of the write set, needs no
+ * backfill. Outside a block, one takes no more entries than a hold would. On
  * any table that the block has written, the gateway adds the entry rows, since
  * the nodes cannot see the rows as the transaction has them. */
 static void
 plan_build(struct staging *x, struct cl_index *index)
 {
+	const struct gw_stmt *s = x->ch->stmt;
 	struct cl_hold table;
 
 	if (index->state != CL_INDEX_BUILDING)
 		return;
-	if (gw_pending_uses_rows(x->ch->stmt, index->table)) {
+	if (gw_pending_uses_rows(s, index->table)) {
 		x->indexes[x->n_indexes++] = *index;
 		index->entries_supplied = cl_index_has_entries(index);
 	}
@@ -160,6 +163,12 @@ plan_build(struct staging *x, struct cl_index *index)
 	    table.created && !table.loaded) {
 		index->state = CL_INDEX_PUBLIC;
 		index->version = 0;
+	} else if (x->pending->block && !index->copy_of &&
+		   !gw_pending_uses_rows(s, index->table) &&
+		   gw_assume_empty(x->ch, index->table)) {
+		index->state = CL_INDEX_PUBLIC;
+		if (gw_pending_is_new(s, index->table))
+			index->version = 0;
 	}
 }
 
@@ -581,6 +590,7 @@ gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 	    .n = claims->n,
 	    .indexes = NEW_N(ch->own, struct cl_index, claims->n + 1)};
 	uint32_t mark = gw_pending_mark(p);
+	bool remained = ch->stmt->remains;
 
 	if (p->doomed)
 		return gw_pending_lost(ch->arena);
@@ -597,6 +607,12 @@ gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 		TRY(store_batches(&x, again));
 	if (*again)
 		return NULL;
+	if (!gw_confirm_empty(ch, claims)) {
+		ch->found_rows = *again = true;
+		TRY(gw_pending_cut(p, ch->arena, mark));
+		ch->stmt->remains = remained;
+		return gw_stmt_check(ch->stmt, ch->arena);
+	}
 	if (x.n)
 		gw_event_queue(ch, mark);
 	return fill_indexes(&x);

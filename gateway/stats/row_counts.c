@@ -1,6 +1,6 @@
 #include "gateway/stats/row_counts.h"
 
-#include "gateway/kv/source.h"
+#include "gateway/kv/first_row.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/context.h"
 
@@ -87,19 +87,12 @@ gw_counts_of(struct gw_session *s, uint32_t id)
 	return found ? *found : (struct gw_table_count){.table = id};
 }
 
-/* An ordered scan with CONSISTENCY ALL asks every group of the table, and waits
- * for prepared transactions and for all replicas. One row is enough. */
+/* With CONSISTENCY ALL, the scan also waits for all replicas. */
 void
 gw_counts_await(struct gw_session *s, const struct cl_table *t)
 {
 	struct gw_counts_cache *c = cache_of(s);
-	struct sql_scan_req what = {
-	    .table = t, .limit = 1, .ordered = true, .all_at_once = true};
-	struct gw_stmt *stmt;
-	struct sql_source *source;
-	struct sql_scan *scan;
-	struct sql_row row;
-	bool more;
+	struct gw_stmt stmt;
 
 	if (!t || cl_id_is_temp(t->id) || c->n_awaited == AWAITED_MAX ||
 	    world_mono_us(gw_session_worker(s)->world) >= c->until_us)
@@ -109,17 +102,11 @@ gw_counts_await(struct gw_session *s, const struct cl_table *t)
 			return;
 	c->awaited[c->n_awaited++] = t->id;
 	c->counts = NULL;
-	stmt = arena_dup(c->arena, gw_session_stmt(s), sizeof *stmt);
-	stmt->consistency = CL_ALL;
-	stmt->as_role = 0;
-	stmt->trace = NULL;
-	if (c->until_us < stmt->end_us)
-		gw_stmt_end_by(stmt, c->until_us);
-	source = gw_source_new(c->arena, stmt);
+	stmt = *gw_session_stmt(s);
+	stmt.consistency = CL_ALL;
+	if (c->until_us < stmt.end_us)
+		gw_stmt_end_by(&stmt, c->until_us);
 	/* After an error the counts are merely older. */
-	if (source->ops->scan_open(source, c->arena, &what, &scan))
-		return;
-	if (source->ops->scan_next(scan, c->arena, &row, &more))
+	if (gw_scan_first_row(stmt, t) == GW_ROW_UNKNOWN)
 		c->until_us = 0;
-	source->ops->scan_close(scan);
 }

@@ -10,6 +10,7 @@
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/kv/source.h"
 #include "gateway/routine/maintenance.h"
+#include "gateway/schema/empty.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/schema/pending_read.h"
 #include "gateway/schema/renumber.h"
@@ -30,6 +31,7 @@ struct running {
 	struct gw_task *task;
 	struct gw_rewrite *r;
 	bool created;            /* the new table */
+	bool empty;              /* the first change has done all */
 	bool online;             /* writers go on during the first pass */
 	struct id_list held;     /* tables whose writers wait */
 	struct id_list partners; /* by foreign keys whose values stay */
@@ -69,7 +71,7 @@ next_foreign(const struct cl_catalog *c, struct foreign_keys *it)
 	return f;
 }
 
-/* ---- create and hold ---- */
+/* ---- hold ---- */
 
 static struct err *
 find_old(
@@ -170,24 +172,6 @@ hold_writers(
 	}
 }
 
-/* An online change holds the old table against other schema changes only. */
-static struct err *
-decide_create(struct gw_change *ch, void *arg)
-{
-	struct running *x = arg;
-	struct cl_object old;
-
-	TRY(find_old(ch, x->r, &old));
-	TRY(gw_inherit_check_known(ch, &old.u.table));
-	TRY(gw_rewrite_create(ch, x->r, &old));
-	ch->online = x->online;
-	if (x->online || !x->r->id)
-		cl_ddl_replace(ch->ddl, &old);
-	else
-		hold_writers(ch, x, &old);
-	return NULL;
-}
-
 static struct err *
 decide_hold(struct gw_change *ch, void *arg)
 {
@@ -202,13 +186,19 @@ decide_hold(struct gw_change *ch, void *arg)
 /* ---- copy ---- */
 
 static struct err *
+await_partners(struct running *x)
+{
+	return gw_await_partners(x->stmt, x->r->arena, x->r->bound->id,
+	    x->partners.ids, x->partners.n);
+}
+
+static struct err *
 await_writes(struct running *x)
 {
 	if (mutate("rewrite_unannounced"))
 		return NULL;
 	TRY(gw_await_writes_of(x->stmt, x->r->arena, x->held.ids, x->held.n));
-	return gw_await_partners(x->stmt, x->r->arena, x->r->bound->id,
-	    x->partners.ids, x->partners.n);
+	return await_partners(x);
 }
 
 static struct err *
@@ -435,6 +425,49 @@ decide_swap(struct gw_change *ch, void *arg)
 	return name_added(ch, r);
 }
 
+/* ---- create ---- */
+
+/* A load still has rows to write, and a new index tries its expressions. */
+static bool
+has_no_rows(struct gw_change *ch, const struct gw_rewrite *r)
+{
+	return r->id && !r->loads && !r->added &&
+	       !cl_id_is_temp(r->bound->id) &&
+	       gw_assume_empty(ch, r->bound->id);
+}
+
+/* The converter is only opened, for the errors that need no row. */
+static struct err *
+swap_at_once(struct gw_change *ch, struct running *x)
+{
+	struct sql_env env = x->env;
+	struct gw_converter *unused;
+
+	gw_change_see(ch);
+	env.catalog = ch->catalog;
+	TRY(gw_converter_new(x->r, ch->arena, &env, NULL, &unused));
+	return decide_swap(ch, x);
+}
+
+/* An online change holds the old table against other schema changes only. */
+static struct err *
+decide_create(struct gw_change *ch, void *arg)
+{
+	struct running *x = arg;
+	struct cl_object old;
+
+	TRY(find_old(ch, x->r, &old));
+	TRY(gw_inherit_check_known(ch, &old.u.table));
+	TRY(gw_rewrite_create(ch, x->r, &old));
+	x->empty = has_no_rows(ch, x->r);
+	ch->online = x->online && !x->empty;
+	if (ch->online || !x->r->id)
+		cl_ddl_replace(ch->ddl, &old);
+	else
+		hold_writers(ch, x, &old);
+	return x->empty ? swap_at_once(ch, x) : NULL;
+}
+
 /* ---- foreign keys on changed columns ---- */
 
 static bool
@@ -522,6 +555,16 @@ check_exclusions(struct running *x)
 /* ---- all of it ---- */
 
 static struct err *
+copy_and_swap(struct running *x)
+{
+	TRY(gw_rewrite_find_checks(x->r));
+	TRY(copy(x));
+	x->task->info.phase = STR("swapping tables");
+	TRY(change(x, decide_swap));
+	return check_exclusions(x);
+}
+
+static struct err *
 run_ev(void *arg)
 {
 	struct running *x = arg;
@@ -542,11 +585,7 @@ run_ev(void *arg)
 	if (!x->r->id)
 		return NULL;
 	x->pin.copy = x->r->id;
-	TRY(gw_rewrite_find_checks(x->r));
-	TRY(copy(x));
-	x->task->info.phase = STR("swapping tables");
-	TRY(change(x, decide_swap));
-	TRY(check_exclusions(x));
+	TRY(x->empty ? await_partners(x) : copy_and_swap(x));
 	TRY(check_foreign_keys(x));
 	if (x->r->cascaded && ops->notice)
 		ops->notice(ops->notice_arg, x->r->cascaded);

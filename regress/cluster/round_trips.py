@@ -52,7 +52,7 @@ def counters():
             metric(http_port + 1, "skaidb_node_entries_total"))
 
 
-def costs(requests, entries, *statements, setup=()):
+def costs(requests, entries, *statements, setup=(), or_fewer=False):
     """Background work can only add to the counters, so the least of several
     runs counts. {n} is a new number in each run. With `requests` None, only
     the entries are compared."""
@@ -69,8 +69,8 @@ def costs(requests, entries, *statements, setup=()):
             cur.execute(sql.format(n=n))
         seen.append([x - y for x, y in zip(counters(), was)])
         least = [min(column) for column in zip(*seen)]
-        if requests is None:
-            least[0] = None
+        if requests is None or (or_fewer and least[0] < requests):
+            least[0] = requests
         if least == [requests, entries]:
             break
     c.close()
@@ -121,6 +121,38 @@ def a_constraint_in_a_block_is_one_entry():
           setup=table)
     costs(None, 8, "begin", "savepoint s", positive, "rollback to s", positive,
           "commit", setup=table)
+
+
+EMPTY = ["create table p{n} (id int primary key)",
+         "create table e{n} (id int not null, v int)"]
+
+
+@claim
+def an_empty_table_needs_no_backfill_and_no_copy():
+    """One entry holds the table, two announce it, and one publishes it."""
+    for change in ("add primary key (id)", "add unique (id)", "alter v type bigint",
+                   "alter v set not null"):
+        costs(None, 4, "begin", "alter table e{n} " + change, "commit", setup=EMPTY)
+    costs(None, 4, "begin", "create index on e{n} (v)", "commit", setup=EMPTY)
+    costs(None, 4, "alter table e{n} add primary key (id)", setup=EMPTY)
+    costs(None, 5, "begin", "alter table e{n} add foreign key (v) references p{n}",
+          "commit", setup=EMPTY)
+
+
+@claim
+def a_change_of_a_new_table_is_one_entry():
+    costs(None, 7, "begin", *EMPTY, "alter table e{n} add primary key (id)",
+          "alter table e{n} alter v type bigint", "create unique index on e{n} (v)",
+          "alter table e{n} add foreign key (v) references p{n}", "commit")
+
+
+@claim
+def a_change_without_users_sends_no_letter_to_find_them():
+    """Five requests lock and unlock, and two change the catalog. Letters close a
+    gate, open it and announce the commit. Both workers poll for the two changes,
+    and only the other one for the three letters."""
+    costs(17, 2, "begin", "alter table e{n} alter v set default 1", "commit",
+          setup=EMPTY, or_fewer=True)
 
 
 @claim

@@ -6,6 +6,7 @@ import time
 import psycopg2
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
+from sessions import Later
 
 import pgwire as w
 
@@ -49,6 +50,46 @@ def the_migration_of_a_killed_gateway_is_undone():
         cluster.wait_works()
         return
     check(False, "COMMIT succeeded without its gateway")
+
+
+@claim
+def a_change_waits_for_a_reader_at_each_worker():
+    """Sessions alternate between two workers, and one of those sends the letter."""
+    cluster.query("create table shared (id int primary key)")
+    changer = cluster.connect()
+    changer.cursor().execute("set lock_timeout = 200")
+    readers = [block(cluster) for _ in range(4)]
+    for reader in readers:
+        reader.execute("table shared")
+        error = Later(changer, "drop table shared").end()
+        equal(error and error.pgcode, "55P03")
+        reader.execute("rollback")
+    for reader in readers:
+        reader.connection.close()
+    changer.close()
+
+
+@claim
+def a_change_of_an_empty_table_sees_the_rows_that_it_has_waited_for():
+    for change, outcome in (("add primary key (v)", "23505"),
+                            ("add unique (v)", "23505"),
+                            ("add foreign key (v) references late", "23503"),
+                            ("alter v type bigint using v + 1", [(8,), (8,)]),
+                            ("add w serial", [(7,), (7,)])):
+        for sql in ("alter table late %s", "begin; alter table late %s; commit"):
+            cluster.query("drop table if exists late")
+            cluster.query("create table late (id int %s, v int)"
+                          % ("" if "primary" in change else "primary key"))
+            writer = block(cluster, "insert into late values (1, 7), (2, 7)",
+                           gateway=1)
+            migration = Later(cluster.connect(), sql % change)
+            wait_for(lambda: cluster.query("select from pg_locks where not granted"),
+                     20, "the change waits")
+            writer.execute("commit")
+            error = migration.end()
+            migration.c.close()
+            equal(error.pgcode if error else cluster.query("select v from late"),
+                  outcome, sql % change)
 
 
 @claim

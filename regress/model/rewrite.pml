@@ -178,8 +178,15 @@ inline remove(k)
  * so the model needs no step for that. */
 active proctype rewrite()
 {
+	bool assumed; /* that the table is empty */
+
+#if EMPTY
+	/* The first look only decides which way is tried, so it may be wrong. */
+	assumed = true;
+#else
 	copy_row(0);
 	copy_row(1);
+#endif
 	d_step {
 		printf("the table is held\n");
 		state = (state == copying -> held : state);
@@ -189,6 +196,14 @@ active proctype rewrite()
 	g[0].version = version;
 	g[1].version = version;
 #endif
+#ifndef UNCONFIRMED
+	atomic { READABLE(0) || !assumed; assumed = assumed && g[0].value == ABSENT };
+	atomic { READABLE(1) || !assumed; assumed = assumed && g[1].value == ABSENT };
+#endif
+	if
+	:: assumed -> goto swap
+	:: else
+	fi;
 	remove(0);
 #ifdef INTERLEAVED
 	copy_row(0);
@@ -198,6 +213,7 @@ active proctype rewrite()
 	copy_row(0);
 #endif
 	copy_row(1);
+swap:	skip;
 	d_step {
 		state == held ->
 		printf("the tables are swapped\n");

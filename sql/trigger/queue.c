@@ -71,6 +71,7 @@ queue_all(const struct sql_triggers *ts, const struct sql_armed_list *l,
 		TRY(enqueue(&l->items[i], rows));
 		before_actions += precedes_actions(l->items[i].trigger);
 	}
+	sql_needs_place(ts->x, ts->table, edit, before_actions);
 	if (old)
 		sql_gone_place(
 		    ts->x, ts->table, old, next != NULL, first, before_actions);

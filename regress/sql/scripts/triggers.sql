@@ -207,3 +207,27 @@ UPDATE page SET body = body;
 UPDATE page SET body = 'mice';
 DROP TABLE page, detail, entry;
 DROP FUNCTION tell, adjust, count_rows, meddle, refuse, summarize;
+
+-- A row's foreign key is checked after the triggers of the earlier rows.
+CREATE TABLE box (id int PRIMARY KEY);
+CREATE TABLE thing (id int PRIMARY KEY, box int REFERENCES box);
+CREATE FUNCTION next_box() RETURNS trigger LANGUAGE plpgsql AS $$
+BEGIN
+    INSERT INTO box VALUES (NEW.box + TG_ARGV[0]::int) ON CONFLICT DO NOTHING;
+    RETURN NULL;
+END $$;
+CREATE TRIGGER next_box AFTER INSERT OR UPDATE ON thing FOR EACH ROW EXECUTE FUNCTION next_box(1);
+INSERT INTO box VALUES (1);
+INSERT INTO thing VALUES (2, 2), (1, 1);
+INSERT INTO thing VALUES (1, 1), (2, 2), (3, 4), (4, 3);
+INSERT INTO thing SELECT g, g FROM generate_series(1, 1100) g;
+INSERT INTO thing VALUES (1, 1101), (2000, 1102), (2, 1103) ON CONFLICT (id) DO UPDATE SET box = excluded.box;
+SELECT count(*), max(id) FROM box;
+-- Its own triggers come first only if their names do.
+CREATE TRIGGER own_box AFTER INSERT ON thing FOR EACH ROW EXECUTE FUNCTION next_box(0);
+INSERT INTO thing VALUES (3000, 3000);
+ALTER TRIGGER own_box ON thing RENAME TO "Own box";
+INSERT INTO thing VALUES (3000, 3000), (4000, 4000);
+SELECT * FROM box WHERE id > 2000 ORDER BY id;
+DROP TABLE thing, box;
+DROP FUNCTION next_box;

@@ -485,12 +485,14 @@ struct err *
 sql_ties_note(struct sql_exec *x, struct arena *a, const struct sql_ties *ties,
     const struct sql_edit *e)
 {
+	const uint64_t needs = x->family->n_needs;
 	bool noted = false;
 
 	for (uint32_t i = 0; i < ties->n_late && e->next; i++)
 		TRY(note_late(x, a, ties->table, &ties->late[i], e));
 	for (uint32_t i = 0; i < ties->n_up; i++)
 		TRY(note_up(x, a, ties->up[i], e));
+	sql_needs_added(x, ties->table, e, needs);
 	for (uint32_t i = 0; i < ties->n_down; i++)
 		TRY(note_down(
 		    x, a, ties->down[i], ties->as_parent[i], e, &noted));

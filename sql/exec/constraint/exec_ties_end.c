@@ -84,24 +84,66 @@ first_unmet(struct sql_exec *x, struct sql_tie *t, const struct sql_need **out)
 	return e;
 }
 
+static uint32_t
+needs_before(const struct sql_tie *t, uint64_t seq)
+{
+	uint32_t low = 0, high = t->n;
+
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (t->needs[middle].seq < seq)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* Of the needs of all foreign keys with `seq` in [from, end). */
+static struct err *
+first_among(struct sql_exec *x, uint64_t from, uint64_t end,
+    const struct sql_need **first, const struct sql_foreign **k)
+{
+	for (const struct sql_tie *t = x->family->ties; t; t = t->next) {
+		uint32_t skipped = needs_before(t, from);
+		struct sql_tie part = *t;
+		const struct sql_need *unmet;
+
+		part.n = needs_before(t, end) - skipped;
+		if (!part.n)
+			continue;
+		part.needs += skipped;
+		TRY(first_unmet(x, &part, &unmet));
+		if (unmet && (!*first || unmet->seq < (*first)->seq)) {
+			*first = unmet;
+			*k = t->k;
+		}
+	}
+	return NULL;
+}
+
+/* A parent is missing only after the triggers of all earlier rows have fired.
+ * They may insert each parent, so the checks then go on in growing steps. */
 static struct err *
 check_needs(struct sql_exec *x)
 {
-	const struct sql_foreign *k = NULL;
-	const struct sql_need *first = NULL;
+	uint64_t from = 0, step = x->family->n_needs;
 
-	for (struct sql_tie *t = x->family->ties; t; t = t->next) {
-		const struct sql_need *unmet;
+	while (from < x->family->n_needs) {
+		const struct sql_need *first = NULL;
+		const struct sql_foreign *k = NULL;
 
-		TRY(first_unmet(x, t, &unmet));
-		if (unmet && (!first || unmet->seq < first->seq)) {
-			first = unmet;
-			k = t->k;
-		}
+		TRY(first_among(x, from, from + step, &first, &k));
+		if (first && sql_need_position(x, first) <= sql_events_fired(x))
+			return sql_missing_parent_error(
+			    x->arena, x->env, k, x->src, first->row);
+		from = first ? first->seq : from + step;
+		step = first ? 1 : 2 * step;
+		if (first)
+			TRY(sql_fire_until(x, sql_need_position(x, first)));
 	}
-	return first ? sql_missing_parent_error(
-			   x->arena, x->env, k, x->src, first->row)
-		     : NULL;
+	return NULL;
 }
 
 /* ---- children ---- */

@@ -72,7 +72,8 @@ struct sql_family {
 	struct sql_deferred *claims;
 	struct sql_gone *left; /* that must have no children in the end */
 	uint32_t n_left, cap_left;
-	uint64_t n_needs; /* of all ties */
+	uint64_t n_needs;              /* of all ties */
+	struct sql_check_order *order; /* NULL without triggers */
 };
 
 struct sql_late_index {
@@ -120,6 +121,15 @@ bool sql_ties_only_need(const struct sql_ties *ties, struct arena *a,
  * Returns false if one of the rows cannot have a parent. */
 bool sql_ties_parents(const struct sql_ties *ties, struct arena *a,
     struct sql_edit *const *es, uint32_t n, struct sql_ahead *out);
+
+/* ---- check_order.c ---- */
+/* Follows the noting of e, which has added the needs from `first` on. */
+void sql_needs_added(struct sql_exec *x, const struct cl_table *t,
+    const struct sql_edit *e, uint64_t first);
+/* Says how many AFTER events precede the checks of that written row. */
+void sql_needs_place(struct sql_exec *x, const struct cl_table *t,
+    const struct sql_edit *e, uint64_t position);
+uint64_t sql_need_position(const struct sql_exec *x, const struct sql_need *n);
 
 /* ---- exec_gone.c ---- */
 /* Keys of one foreign key that are looked after together. */

@@ -912,7 +912,9 @@ gw_table_before_entry(
 {
 	uint32_t member;
 
-	if (what->lock.relies || what->lock.strength < SQL_ROW_NO_KEY_UPDATE ||
+	/* Any other request follows its row's lock, or works for a backfill. */
+	if (!what->fresh || what->lock.relies ||
+	    what->lock.strength < SQL_ROW_NO_KEY_UPDATE ||
 	    !gw_table_entry_must_wait(s, what->table))
 		return NULL;
 	member = gw_rowlocks_any_node(s->locks);

@@ -1,3 +1,5 @@
+#include <stdio.h>
+
 #include "base/guard.h"
 #include "cluster/level.h"
 #include "expr/cast_int.h"
@@ -168,19 +170,33 @@ ex_func_count(struct str name)
 	return n;
 }
 
-unsigned
-ex_properties_named(struct str name)
+/* Leaves out the first `skipped` functions. */
+static unsigned
+properties_of(struct str name, uint32_t skipped)
 {
 	unsigned properties = 0;
 
-	for (uint32_t i = by_name[hash_name(name)]; i; i = next_name[i - 1])
+	for (uint32_t i = by_name[hash_name(name)]; i > skipped;
+	     i = next_name[i - 1])
 		if (str_eq(str_c(all[i - 1]->name), name))
 			properties |= all[i - 1]->properties;
+	return properties;
+}
+
+unsigned
+ex_properties_named(struct str name)
+{
+	unsigned properties = properties_of(name, 0);
+	const struct ex_extension *x;
+
 	/* Of the members of extensions, only registered ones have effects. */
-	if (ex_extension_next_with(name, &(size_t){0}))
-		for (uint32_t i = n_builtin; i < n_all; i++)
-			if (str_eq(str_c(ex_member_name(all[i]->name)), name))
-				properties |= all[i]->properties;
+	for (size_t at = 0; (x = ex_extension_next_with(name, &at));) {
+		char member[128];
+
+		(void)snprintf(
+		    member, sizeof member, "%s.%.*s", x->name, STR_FMT(name));
+		properties |= properties_of(str_c(member), n_builtin);
+	}
 	return properties;
 }
 

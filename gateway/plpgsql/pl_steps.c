@@ -5,6 +5,8 @@
 
 /* Statements of one run. */
 #define RUN_MAX 256u
+/* How often the rest of one run may become a batch of its own. */
+#define RESTS_MAX 3u
 
 /* ---- the state of a frame ---- */
 
@@ -166,6 +168,7 @@ gw_pl_run_end(struct pl_frame *f, const struct pl_stmt *s)
 struct run {
 	struct pl_frame *frame;
 	const struct pl_stmt *first, *last;
+	uint32_t rests; /* that have led to this one */
 	struct pl_saved *saved;
 };
 
@@ -182,21 +185,51 @@ isolate(struct pl_frame *f, const struct pl_stmt *s)
 		f->in->sites[i].planned = false;
 }
 
+static bool
+may_lock(const struct pl_frame *f, const struct pl_stmt *s)
+{
+	const struct gw_statement *st =
+	    is_query(s) && !s->dynamic ? f->in->cached[s->sql->index].statement
+				       : NULL;
+	const struct sql_prepared *p =
+	    st && st->plan ? st->plan->prepared : NULL;
+
+	return p && (p->writes || p->locks || p->calls_routines);
+}
+
+/* A run whose batch has lost a lock runs singly, so that it waits in the right
+ * order. Hot rows, such as counters, tend to be locked first. Once it has such
+ * a lock, the other statements therefore get another chance as a batch. */
+static bool
+may_batch_rest(const struct run *r, const struct pl_stmt *next)
+{
+	return gw_pl_site(r->frame, r->first)->pace.contended &&
+	       r->rests < RESTS_MAX && gw_pl_run_end(r->frame, next) == r->last;
+}
+
+static struct err *run_together(struct run r);
+
 static struct err *
 run_ev(void *arg, bool *more)
 {
 	const struct run *r = arg;
 	struct pl_frame *f = r->frame;
+	bool locked = false;
 
 	*more = false;
 	for (const struct pl_stmt *s = r->first; f->flow == PL_FLOW_NEXT;
 	     s = s->next) {
-		struct err *e = gw_pl_run_one(f, s);
+		struct err *e;
 
+		if (locked && may_batch_rest(r, s))
+			return run_together(
+			    (struct run){f, s, r->last, .rests = r->rests + 1});
+		e = gw_pl_run_one(f, s);
 		if (e && gw_speculation_refused(f->session))
 			isolate(f, s);
 		if (e || s == r->last)
 			return e;
+		locked |= may_lock(f, s);
 	}
 	return NULL;
 }
@@ -217,14 +250,20 @@ restore_ev(void *arg)
 	gw_pl_restore(r->frame, r->saved);
 }
 
+static struct err *
+run_together(struct run r)
+{
+	struct pl_site *site = gw_pl_site(r.frame, r.first);
+
+	site->pace.statements = site->queries;
+	return gw_pl_run_steps(
+	    r.frame, &(struct sql_steps){run_ev, save_ev, restore_ev, &r, 1,
+			 &site->pace, false});
+}
+
 struct err *
 gw_pl_run_together(
     struct pl_frame *f, const struct pl_stmt *first, const struct pl_stmt *last)
 {
-	struct pl_site *site = gw_pl_site(f, first);
-	struct run r = {f, first, last, NULL};
-
-	site->pace.statements = site->queries;
-	return gw_pl_run_steps(f, &(struct sql_steps){run_ev, save_ev,
-				      restore_ev, &r, 1, &site->pace, false});
+	return run_together((struct run){f, first, .last = last});
 }

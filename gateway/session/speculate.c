@@ -320,6 +320,7 @@ learn(const struct gw_speculation *sp, uint32_t most, bool kept)
 	const struct gw_guess_state *state = gw_guesses_state(sp->guesses);
 	struct sql_pace *pace = sp->steps->pace;
 
+	pace->contended = state->contended;
 	/* Keys that depend on each other will do so again. */
 	if (!kept && state->doubtful && pace->penalty < PENALTY_CHAINED)
 		pace->penalty = PENALTY_CHAINED;

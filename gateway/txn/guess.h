@@ -49,6 +49,7 @@ struct gw_guess_state {
 	bool abandoned;
 	bool rejected;        /* by gw_guesses_reject, and before any guess */
 	bool doubtful;        /* the pass has guessed a read */
+	bool contended;       /* a lock was taken, or its row had changed */
 	uint32_t requests;    /* that the pass would otherwise have sent */
 	uint32_t round_trips; /* of all passes */
 	uint32_t keys;        /* rows and ranges that the pass has used */

@@ -423,6 +423,7 @@ gw_guesses_confirm(struct gw_guesses *g)
 {
 	enum gw_verdict v = take_locks(g);
 
+	g->state.contended = v != GW_GUESSED_RIGHT;
 	if (v == GW_GUESSED_RIGHT)
 		v = validate_reads(g);
 	/* The newer rows do not belong to the fixed snapshot. */

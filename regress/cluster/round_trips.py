@@ -97,6 +97,31 @@ def an_insert_with_a_simple_trigger_is_one_entry():
 
 
 @claim
+def an_order_in_a_function_is_four_requests_and_one_entry():
+    """They fetch, lock, validate and commit, however many lines it has."""
+    lines = "".join(f"""
+        select price into strict p from article where id = {i};
+        update shelf set qty = qty - 1 where id = {i};
+        insert into sold values (o, {i}, p);""" for i in range(1, 11))
+    cluster.query(f"""
+        create table article (id int primary key, price int);
+        create table shelf (id int primary key references article, qty int);
+        create table till (id int primary key, next int);
+        create table sold (o int, shelf int references shelf, price int,
+                           primary key (o, shelf));
+        insert into article select g, g from generate_series(1, 10) g;
+        insert into shelf table article;
+        insert into till values (1, 0);
+        create function take_order() returns void language plpgsql as $$
+        declare o int; p int;
+        begin
+            update till set next = next + 1 where id = 1 returning next into o;
+            {lines}
+        end $$""")
+    costs(4, 1, "select take_order()")
+
+
+@claim
 def a_change_by_ctid_does_not_read_the_rows_of_its_subquery_again():
     """One request scans, and one commits."""
     cluster.query("create table job (id int primary key, at int, body text)")

@@ -186,6 +186,27 @@ def statements_after_a_wait_see_what_was_committed_during_it() -> None:
 
 
 @claim
+def a_run_goes_on_as_a_batch_after_a_wait_for_its_first_lock() -> None:
+    holder, c = cluster.connect(), cluster.connect()
+    holder.cursor().execute("begin; update item set n = n where id = 1")
+    c.cursor().execute("begin; set local skaidb.trace = on")
+    work = Later(c, "select sell(9000)")
+    wait_for_waiter()
+    equal([k for k in range(2, 11) if is_locked(k)], [])
+    holder.cursor().execute("update item set n = 70 where id = 510; commit")
+    equal(work.end(), None)
+    # Each statement that runs singly has a request of its own.
+    locks = [n for n in c.notices if "trace: lock" in n and " row" in n]
+    check(1 < len(locks) <= 8, c.notices)
+    cur = c.cursor()
+    cur.execute("select n > 70, (select count(*) from line where id > 9000) "
+                "from item where id = 10")
+    equal(cur.fetchall(), [(True, 10)])
+    holder.close()
+    c.close()
+
+
+@claim
 def a_lock_timeout_names_its_statement() -> None:
     holder, c = cluster.connect(), cluster.connect()
     holder.cursor().execute("begin; select from item where id = 7 for update")

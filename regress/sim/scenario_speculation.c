@@ -31,6 +31,12 @@ static const char *const definitions[] = {
     "CREATE OR REPLACE FUNCTION transfer(o bigint, a int) RETURNS void "
     "LANGUAGE plpgsql AS $$ BEGIN FOR i IN 0..7 LOOP "
     "PERFORM book(o, a + i, i % 2 * 2 - 1); END LOOP; END $$",
+    "CREATE OR REPLACE FUNCTION series(o bigint, a int) RETURNS void "
+    "LANGUAGE plpgsql AS $$ BEGIN PERFORM book(o, a, -1); "
+    "PERFORM book(o, a + 1, 1); PERFORM book(o, a + 2, -1); "
+    "PERFORM book(o, a + 3, 1); PERFORM book(o, a + 4, -1); "
+    "PERFORM book(o, a + 5, 1); PERFORM book(o, a + 6, -1); "
+    "PERFORM book(o, a + 7, 1); END $$",
     "CREATE OR REPLACE FUNCTION book_row() RETURNS trigger LANGUAGE plpgsql "
     "AS $$ BEGIN PERFORM book(NEW.op, NEW.k, NEW.amount); RETURN NULL; END $$",
     "CREATE OR REPLACE TRIGGER book AFTER INSERT ON request "
@@ -75,8 +81,8 @@ transfer(struct client *c)
 	*t = (struct transfer){client_value(c), SIM_PG_UNKNOWN, c->run->state};
 	c->run->state = t;
 	sql = rng_below(&c->rng, 2)
-		  ? arena_printf(c->arena, "SELECT transfer(%" PRIu64 ", %d)",
-			t->id, first)
+		  ? arena_printf(c->arena, "SELECT %s(%" PRIu64 ", %d)",
+			first % 2 ? "series" : "transfer", t->id, first)
 		  : arena_printf(c->arena,
 			"INSERT INTO request SELECT %" PRIu64 ", %d + g, "
 			"g %% 2 * 2 - 1 FROM generate_series(0, 7) g",

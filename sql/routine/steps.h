@@ -12,8 +12,9 @@ struct sql_pace {
 	uint32_t batch;      /* steps to run together */
 	uint32_t rest;       /* steps to run singly before the next batch */
 	uint32_t penalty;    /* grows with each batch that fails */
-	bool scouts;   /* the guesses of the first pass tend to be wrong */
-	uint64_t seen; /* optional steps: 1 + the nested statements so far */
+	bool scouts;    /* the guesses of the first pass tend to be wrong */
+	bool contended; /* the last batch has failed at its row locks */
+	uint64_t seen;  /* optional steps: 1 + the nested statements so far */
 };
 
 struct sql_steps {

@@ -49,18 +49,35 @@ enum cl_table_mode {
 	CL_SCHEMA_CHANGE = 9,
 	/* For VACUUM and online schema changes, from level 9 on:
 	 * conflicts like SHARE UPDATE EXCLUSIVE, and may be lost too. */
-	CL_MAINTENANCE = 10
+	CL_MAINTENANCE = 10,
+	/* The rest exist only at the lock manager, from CL_FEATURE_LOCK_RULES
+	 * on, and may be lost too. */
+	CL_DEFINITION_READ = 11, /* conflicts like ACCESS SHARE */
+	CL_NEW_INDEX = 12,       /* like SHARE */
+	CL_WRITE_RULE = 13       /* like SHARE ROW EXCLUSIVE */
 };
+#define CL_MODE_MAX       CL_WRITE_RULE
 #define CL_MODE_BIT(mode) (1u << (mode))
+
+/* Returns the mode of PostgreSQL that has the same conflicts. */
+static inline enum cl_table_mode
+cl_mode_in_postgres(enum cl_table_mode mode)
+{
+	static const enum cl_table_mode same[] = {CL_ACCESS_EXCLUSIVE,
+	    CL_SHARE_UPDATE_EXCLUSIVE, CL_ACCESS_SHARE, CL_SHARE,
+	    CL_SHARE_ROW_EXCLUSIVE};
+
+	return mode < CL_SCHEMA_CHANGE ? mode : same[mode - CL_SCHEMA_CHANGE];
+}
 
 /* Returns the modes that conflict with `mode`, as a set of CL_MODE_BITs. */
 static inline uint32_t
 cl_mode_conflicts(enum cl_table_mode mode)
 {
-	static const uint16_t sets[] = {0, 0x300, 0x380, 0x3e0, 0x7f0, 0x7d8,
-	    0x7f8, 0x7fc, 0x7fe, 0x7fe, 0x7f0};
+	static const uint16_t sets[] = {
+	    0, 0x300, 0x380, 0x33e0, 0x37f0, 0x27d8, 0x37f8, 0x37fc, 0x3ffe};
 
-	return sets[mode];
+	return sets[cl_mode_in_postgres(mode)];
 }
 
 /* Whether a session that may have lost a lock of this mode must end. */

@@ -21,7 +21,8 @@ enum {
 	LOCKABLE = 64,
 	KEEPS_KEYS = 128,
 	AWAITS_PARENT = 256,
-	HOLD_FLAGS = 511
+	LOCAL = 512,
+	HOLD_FLAGS = 1023
 };
 
 enum {
@@ -103,7 +104,8 @@ cl_hold_object(struct arena *a, const struct cl_hold *h)
 			   (h->passive ? PASSIVE : 0) | (h->minor ? MINOR : 0) |
 			   (h->lockable ? LOCKABLE : 0) |
 			   (h->keeps_keys ? KEEPS_KEYS : 0) |
-			   (h->awaits_parent ? AWAITS_PARENT : 0));
+			   (h->awaits_parent ? AWAITS_PARENT : 0) |
+			   (h->local ? LOCAL : 0));
 	buf_lenstr(&b, h->before);
 	buf_lenstr(&b, h->after);
 	buf_varint(&b, h->n_names);
@@ -133,6 +135,7 @@ cl_hold_read(struct arena *a, const struct cl_object *o, struct cl_hold *out)
 	out->loaded = flags & LOADED;
 	out->passive = flags & PASSIVE;
 	out->minor = flags & MINOR;
+	out->local = flags & LOCAL;
 	out->lockable = flags & LOCKABLE;
 	out->keeps_keys = flags & KEEPS_KEYS;
 	out->awaits_parent = flags & AWAITS_PARENT;
@@ -207,7 +210,8 @@ cl_hold_blocker(const struct cl_hold *h)
 					 : 4;
 
 	return (struct cl_blocker){h->txn, h->id,
-	    on_rows + h->n_names + h->n_uses + h->dropped + !h->minor};
+	    on_rows + h->n_names + h->n_uses + h->dropped + !h->minor +
+		!h->local};
 }
 
 struct cl_blocker

@@ -79,6 +79,10 @@ records_have_their_vectors(void)
 	o = cl_hold_object(a, &h2);
 	CHECK(o.u.record.body.p[3] == (char)0x90 && o.u.record.body.p[4] == 3);
 	CHECK(cl_hold_read(a, &o, &h2) && h2.awaits_parent);
+	h2.local = true;
+	o = cl_hold_object(a, &h2);
+	CHECK(o.u.record.body.p[3] == (char)0x90 && o.u.record.body.p[4] == 7);
+	CHECK(cl_hold_read(a, &o, &h2) && h2.local);
 }
 
 static void

@@ -412,6 +412,7 @@ struct locking {
 	uint64_t writers_until_us; /* then proceed in spite of them */
 	unsigned restarts;         /* of steps, because a node has gone */
 	bool writers_remain;       /* out: that has happened */
+	bool gives_up;             /* and takes no lock in that case */
 };
 
 static struct err *
@@ -536,6 +537,11 @@ request_lock(struct locking *k, bool barrier, enum cl_table_step step)
 
 	if (barrier)
 		TRY(set_barriers(k, step));
+	if (k->gives_up && k->writers_remain)
+		return NULL;
+	/* The wait at the manager may be long, and its barriers must stand. */
+	if (k->gives_up && step == CL_BLOCK_WRITERS)
+		k->writers_until_us = WORLD_FOREVER;
 	gw_rowlocks_use_objects(s->locks, gw_objects_of(s));
 	TRY(gw_objects_acquire(s, k->arena, &r, &granted));
 	if (!granted)
@@ -578,6 +584,8 @@ lock(struct locking *k)
 	k->timeout_at_us = gw_lock_timeout_at(s);
 	TRY(barrier ? request_with_barriers(k)
 		    : request_lock(k, false, CL_BLOCK_WRITERS));
+	if (k->gives_up && k->writers_remain)
+		return NULL;
 	gw_rowlocks_have_table(locks, k->id, k->mode, barrier);
 	return barrier && k->mode == CL_ACCESS_EXCLUSIVE
 		   ? set_barriers(k, CL_BLOCK_READERS)
@@ -610,6 +618,21 @@ gw_table_lock(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	if (mode == CL_MAINTENANCE && !gw_has_level(s, CL_FEATURE_ONLINE_DDL))
 		return NULL;
 	return gw_has_level(s, CL_FEATURE_OBJECT_LOCKS) ? lock(&k) : NULL;
+}
+
+struct err *
+gw_table_lock_unless_busy(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, enum cl_table_mode mode, uint64_t wait_us,
+    bool *busy)
+{
+	struct locking k = locking_of(s, a, t->id, t->name, mode);
+
+	k.oid = cl_table_oid(t);
+	k.gives_up = true;
+	k.writers_until_us = now_us(s) + wait_us;
+	TRY(lock(&k));
+	*busy = k.writers_remain;
+	return NULL;
 }
 
 struct err *
@@ -696,8 +719,8 @@ gw_table_try_barriers(struct gw_stmt *s, struct arena *a,
 
 /* ---- waiting without stopping writers ---- */
 
-static struct err *
-await_conflicting(struct gw_stmt *s, struct arena *a, uint32_t id,
+struct err *
+gw_table_await_conflicting(struct gw_stmt *s, struct arena *a, uint32_t id,
     enum cl_table_mode mode, uint64_t writers_us)
 {
 	struct locking k = locking_of(s, a, id, STR_NONE, mode);
@@ -722,14 +745,15 @@ struct err *
 gw_table_await_writers(
     struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us)
 {
-	return await_conflicting(s, a, id, CL_SCHEMA_CHANGE, writers_us);
+	return gw_table_await_conflicting(
+	    s, a, id, CL_SCHEMA_CHANGE, writers_us);
 }
 
 struct err *
 gw_table_await_changers(
     struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us)
 {
-	return await_conflicting(s, a, id,
+	return gw_table_await_conflicting(s, a, id,
 	    gw_has_level(s, CL_FEATURE_LOCKING_CLAUSES) ? CL_SHARE
 							: CL_SCHEMA_CHANGE,
 	    writers_us);

@@ -17,7 +17,16 @@
  * 55P03 (nowait or lock_timeout), 40P01 or 57014. */
 struct err *gw_table_lock(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, enum cl_table_mode mode, bool nowait);
-/* The same for a view or another relation without rows. */
+/* The same, but sets *busy instead if transactions still have conflicting row
+ * locks after `wait_us`. The caller then removes the barriers by going back to
+ * a savepoint, and may call gw_table_await_conflicting. */
+struct err *gw_table_lock_unless_busy(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, enum cl_table_mode mode, uint64_t wait_us,
+    bool *busy);
+/* Waits up to `writers_us` for the present holders of such row locks. */
+struct err *gw_table_await_conflicting(struct gw_stmt *s, struct arena *a,
+    uint32_t id, enum cl_table_mode mode, uint64_t writers_us);
+/* As gw_table_lock, for a view or another relation without rows. */
 struct err *gw_relation_lock(struct gw_stmt *s, struct arena *a, uint32_t id,
     struct str name, enum cl_table_mode mode, bool nowait);
 /* Sets *held if every node has enforced the transaction's lock without a gap.

@@ -211,23 +211,52 @@ keeps_row_locks(const struct gw_change *ch, const struct gw_claims *claims,
 	return true;
 }
 
+static bool
+is_created(const struct gw_change *ch, const struct cl_object *o)
+{
+	return !cl_find(ch->base, o->kind, o->id);
+}
+
+static bool
+only_adds_indexes(const struct gw_change *ch, const struct gw_claims *claims)
+{
+	bool any = false;
+
+	for (uint32_t i = 0; i < claims->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+
+		if (o->kind != (is_created(ch, o) ? CL_INDEX : CL_TABLE))
+			return false;
+		any |= o->kind == CL_INDEX;
+	}
+	return any;
+}
+
 /* Returns whether the change lets other transactions lock rows in the tables
  * that it begins to hold. Those may then wait for the hold in order to write,
  * so later changes leave it lockable if they can. */
 static bool
 mark_lockable(const struct gw_change *ch, struct gw_claims *claims)
 {
-	bool spares = manner_of(ch->stmt) == GW_DDL_SHARED &&
-		      gw_pending_awaits_users(ch->stmt) &&
-		      !gw_pending_wait_limit(ch->stmt);
+	enum gw_ddl_manner manner = manner_of(ch->stmt);
+	bool spares =
+	    (manner == GW_DDL_SHARED || (manner == GW_DDL_CONCURRENT &&
+					    only_adds_indexes(ch, claims))) &&
+	    gw_pending_awaits_users(ch->stmt) &&
+	    !gw_pending_wait_limit(ch->stmt);
 
-	for (uint32_t i = 0; spares && i < claims->n; i++)
-		spares = claims->items[i].after->kind != CL_TABLE ||
-			 keeps_row_locks(ch, claims, claims->items[i].after);
+	for (uint32_t i = 0; spares && i < claims->n; i++) {
+		const struct cl_object *o = claims->items[i].after;
+
+		spares = o->kind != CL_TABLE ||
+			 (is_created(ch, o) && !o->unnamed) ||
+			 keeps_row_locks(ch, claims, o);
+	}
 	for (uint32_t i = 0; i < claims->n; i++) {
 		const struct cl_object *o = claims->items[i].after;
 
-		if (o->kind == CL_TABLE && !is_held_against_locks(ch, o->id))
+		if (o->kind == CL_TABLE && !is_created(ch, o) &&
+		    !is_held_against_locks(ch, o->id))
 			claims->items[i].lockable =
 			    spares || (is_held(ch, o->id) &&
 					  (claims->items[i].passive ||
@@ -404,6 +433,19 @@ drops_stored_field(const struct cl_table *was, const struct cl_object *after)
 	return false;
 }
 
+/* A rewrite or a detach also ends the snapshots of readers, so it waits for
+ * those that have locked the table, such as pg_dump. */
+static enum cl_table_mode
+mode_of(const struct gw_change *ch, const struct gw_claims *claims, bool staged,
+    bool spares_locks)
+{
+	if (!staged && manner_of(ch->stmt) == GW_DDL_CONCURRENT)
+		return CL_MAINTENANCE;
+	if (!spares_locks || !gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES))
+		return CL_SCHEMA_CHANGE;
+	return only_adds_indexes(ch, claims) ? CL_NEW_INDEX : CL_WRITE_RULE;
+}
+
 struct err *
 gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
     struct gw_change_locks *own)
@@ -412,19 +454,14 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 	enum gw_ddl_manner manner = manner_of(s);
 	const struct cl_table **busy =
 	    NEW_N(ch->own, const struct cl_table *, claims->n + 1);
-	/* A rewrite or a detach also ends the snapshots of readers, so it waits
-	 * for those that have locked the table, such as pg_dump. */
-	struct gw_user_wait w = {.stmt = s,
-	    .arena = ch->own,
-	    .tables = busy,
-	    .mode = staged || manner != GW_DDL_CONCURRENT ? CL_SCHEMA_CHANGE
-							  : CL_MAINTENANCE};
+	struct gw_user_wait w = {.stmt = s, .arena = ch->own, .tables = busy};
 	bool offline = staged && (!ch->online || gw_pending_in_block(s)),
 	     hidden;
 
 	mark_passive(ch, claims);
 	gw_partners_mark(ch, claims, offline && may_spare_partners(ch));
 	w.spares_locks = mark_lockable(ch, claims);
+	w.mode = mode_of(ch, claims, staged, w.spares_locks);
 	if (!s->pending || ch->apart)
 		return NULL;
 	hidden = staged && !gw_pending_exposes(ch, claims);
@@ -434,17 +471,22 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 		    cl_catalog_table(ch->stored, c->after->id);
 		bool loses_field =
 		    c->passive && drops_stored_field(t, c->after);
+		bool stays_lockable = c->lockable && is_held(ch, c->after->id);
 
 		if (!stops_writers(ch, claims, c,
 			c->passive ? offline || loses_field : hidden) ||
-		    (c->lockable && is_held(ch, c->after->id)) ||
-		    !gw_rowlocks_of(s))
+		    !gw_rowlocks_of(s) ||
+		    (stays_lockable &&
+			(s->alone ||
+			    gw_rowlocks_has_table(s->locks, t->id, w.mode))))
 			continue;
 		if (!own->of) {
 			own->of = s->locks;
 			own->savepoint = gw_rowlocks_savepoint(own->of);
 		}
-		if (!c->passive)
+		if (!c->passive && stays_lockable)
+			TRY(gw_table_lock_at_manager(s, ch->arena, t, w.mode));
+		else if (!c->passive)
 			busy[w.n_tables++] = t;
 		else if (loses_field)
 			TRY(gw_table_lock_at_manager(

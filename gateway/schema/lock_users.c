@@ -34,7 +34,9 @@ has_barrier(const struct gw_lock_request *r)
 		uint32_t id = r->relations[i]->id;
 
 		if (gw_pending_has_locked(s, id) || gw_pending_is_new(s, id) ||
-		    gw_rowlocks_has_table(s->locks, id, CL_SCHEMA_CHANGE))
+		    gw_rowlocks_has_table(s->locks, id, CL_SCHEMA_CHANGE) ||
+		    gw_rowlocks_has_table(s->locks, id, CL_NEW_INDEX) ||
+		    gw_rowlocks_has_table(s->locks, id, CL_WRITE_RULE))
 			return true;
 	}
 	return false;

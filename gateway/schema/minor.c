@@ -1,6 +1,8 @@
 #include "gateway/schema/minor.h"
 
+#include "base/mutate.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/oid.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/worker/worker.h"
 
@@ -106,34 +108,227 @@ is_minor(struct gw_change *ch, const struct gw_claims *claims)
 	return evident;
 }
 
-/* A hold never becomes minor again, because ROLLBACK TO may restore any of its
- * earlier definitions. */
+/* A table that is claimed only for a foreign key, an index or a trigger,
+ * perhaps beside a greater change of another one. */
+static bool
+is_bystander(const struct gw_change *ch, const struct gw_claim *c,
+    const struct cl_object *was)
+{
+	return was->kind == CL_TABLE &&
+	       (c->partner || ch->stmt->pending->manner == GW_DDL_SHARED) &&
+	       gw_same_object(ch->own, essentials(ch->own, was, true),
+		   essentials(ch->own, c->after, true));
+}
+
+/* Returns a copy without the fields that a local change may set. */
+static const struct cl_object *
+shape(struct arena *a, const struct cl_object *whole)
+{
+	struct cl_object *o =
+	    arena_dup(a, essentials(a, whole, true), sizeof *o);
+	struct cl_table *t = &o->u.table;
+	struct cl_column *base = &o->u.type.base;
+
+	CL_FIELD(uint32_t, o, owner_at) = 0;
+	if (o->kind == CL_TABLE) {
+		t->name = STR_NONE;
+		t->schema = 0;
+		t->row_security = t->force_row_security = false;
+		t->was_inherited = false;
+	} else {
+		base->name = base->default_sql = STR_NONE;
+		base->n_default_types = o->u.type.n_checks = 0;
+		base->flags &= ~CL_COL_NOT_NULL;
+	}
+	return o;
+}
+
+static bool
+is_local(const struct gw_change *ch, const struct gw_claim *c,
+    const struct cl_object *was)
+{
+	return (was->kind == CL_TABLE || was->kind == CL_TYPE) &&
+	       (c->partner || ch->stmt->pending->stays_local ||
+		   mutate("every_change_local")) &&
+	       gw_same_object(
+		   ch->own, shape(ch->own, was), shape(ch->own, c->after));
+}
+
+/* A rewrite copies a table's definition and indexes in its first step. */
+static bool
+is_rewrite(const struct gw_change *ch, const struct gw_claims *claims)
+{
+	for (uint32_t i = 0; i < claims->n; i++)
+		if (claims->items[i].after->kind == CL_TABLE &&
+		    claims->items[i].after->unnamed)
+			return true;
+	return ch->rewritten != 0;
+}
+
+/* A hold never becomes minor or local again, because ROLLBACK TO may restore
+ * any of its earlier definitions. */
 void
 gw_claims_mark_minor(struct gw_change *ch, struct gw_claims *claims)
 {
-	struct cl_hold h;
+	bool rewrites = is_rewrite(ch, claims), all_minor;
 
-	if (!ch->stmt->pending || ch->rewritten ||
-	    !gw_has_level(ch->stmt, CL_FEATURE_TABLE_USERS) ||
-	    !is_minor(ch, claims))
+	if (!ch->stmt->pending ||
+	    !gw_has_level(ch->stmt, CL_FEATURE_TABLE_USERS))
 		return;
-	for (uint32_t i = 0; i < claims->n; i++) {
-		const struct cl_object *o = claims->items[i].after;
+	all_minor = !rewrites && is_minor(ch, claims);
+	for (struct gw_claim *c = claims->items; c < claims->items + claims->n;
+	     c++) {
+		const struct cl_object *o = c->after;
+		const struct cl_object *was = cl_find(ch->base, o->kind, o->id);
+		bool refined = gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES) &&
+			       (c->partner || !rewrites);
+		struct cl_hold h;
 
-		claims->items[i].minor =
-		    !is_attachment(o->kind) &&
-		    (!cl_hold_read(
-			 ch->own, cl_find(ch->stored, CL_HOLD, o->id), &h) ||
-			h.minor);
+		if (!was || o->deleted || is_attachment(o->kind))
+			continue;
+		if (!cl_hold_read(
+			ch->own, cl_find(ch->stored, CL_HOLD, o->id), &h))
+			h.minor = h.local = true;
+		c->minor = h.minor &&
+			   (all_minor || (refined && is_bystander(ch, c, was)));
+		c->local = h.local && refined && is_local(ch, c, was);
 	}
 }
 
-/* Other dependents of a table, such as partitions, copy or use its attachments.
- */
+/* A statement may go on from its table to the children, and find them by their
+ * ids. Publications and statistics use a table's attachments. */
 bool
-gw_tolerates_minor(enum cl_kind dependent, enum cl_kind needed)
+gw_tolerates(
+    enum cl_kind dependent, bool is_child, const struct cl_hold *needed)
 {
-	return needed != CL_TABLE || dependent == CL_VIEW ||
-	       dependent == CL_ROUTINE || dependent == CL_POLICY ||
-	       dependent == CL_TYPE;
+	if (needed->kind != CL_TABLE)
+		return needed->minor || needed->local;
+	if (is_child)
+		return needed->local;
+	switch (dependent) {
+	case CL_INDEX:
+		return needed->minor || needed->local;
+	case CL_POLICY:
+	case CL_ROUTINE:
+	case CL_SEQUENCE:
+	case CL_TABLE:
+	case CL_TYPE:
+	case CL_VIEW:
+		return needed->minor;
+	default:
+		return false;
+	}
+}
+
+/* ---- needs that the former definition has too ---- */
+
+static bool
+same_sql(const struct cl_stored_sql *x, const struct cl_stored_sql *y)
+{
+	return x && y ? str_eq(x->text, y->text) : x == y;
+}
+
+static bool
+keeps_part_of_table(const struct cl_table *was, const struct gw_dependency *d)
+{
+	const struct cl_table *is = &d->object->u.table;
+	const struct cl_column *old, *c;
+
+	/* A bound names the labels of an enum without needing it. */
+	if (d->part == CL_SUB_WHOLE ||
+	    !same_sql(was->partitioning.bound, is->partitioning.bound))
+		return false;
+	if (d->part == CL_SUB_CHECK) {
+		for (uint32_t i = 0; i < was->n_checks; i++)
+			if (same_sql(&was->checks[i].condition,
+				&is->checks[d->index].condition))
+				return true;
+		return false;
+	}
+	c = &is->columns[d->index];
+	old = cl_table_column_id(was, c->id);
+	return old && old->type == c->type && old->domain == c->domain &&
+	       str_eq(old->default_sql, c->default_sql) &&
+	       same_sql(old->generated, c->generated);
+}
+
+/* Whether the part that has this need is as it was. */
+static bool
+keeps_part(const struct cl_object *was, const struct gw_dependency *d)
+{
+	const struct cl_object *is = d->object;
+
+	switch (is->kind) {
+	case CL_TABLE:
+		return keeps_part_of_table(&was->u.table, d);
+	case CL_INDEX:
+		return was->id == is->id && d->on->kind != CL_TABLE;
+	case CL_SEQUENCE:
+		return was->u.sequence.column == is->u.sequence.column;
+	case CL_TRIGGER:
+		return same_sql(was->u.trigger.when, is->u.trigger.when) &&
+		       d->on->kind == CL_ROUTINE;
+	case CL_VIEW:
+		return d->part == CL_SUB_WHOLE &&
+		       same_sql(
+			   &was->u.view.definition, &is->u.view.definition) &&
+		       was->u.view.definition.now_us ==
+			   is->u.view.definition.now_us;
+	default:
+		return false;
+	}
+}
+
+/* A statement that changes a domain or a composite type may visit its tables in
+ * later steps, which expect them to stay as they are. */
+static bool
+is_changed_in_one_step(const struct gw_dependency *d)
+{
+	switch (d->on->kind) {
+	case CL_ROUTINE:
+	case CL_SEQUENCE:
+		return true;
+	case CL_TYPE:
+		return d->on->u.type.form == CL_ENUM;
+	case CL_TABLE:
+	case CL_VIEW:
+		return d->object->kind != CL_TABLE && !d->type;
+	default:
+		return false;
+	}
+}
+
+/* A change of a needed object examines the committed dependents, and claims
+ * those that it concerns. So a need that a dependent already had is safe. */
+struct gw_dependencies
+gw_needs_to_hold(const struct gw_change *ch, const struct cl_catalog *after,
+    const struct cl_object *o)
+{
+	struct gw_dependencies all = gw_dependencies_needed(ch->own, after, o);
+	const struct cl_object *was =
+	    cl_kinds[o->kind].is_relation
+		? cl_relation_by_oid(ch->base, cl_object_oid(o))
+		: cl_find(ch->base, o->kind, o->id);
+	struct gw_dependencies old;
+	struct map *needed;
+	uint32_t n = 0;
+
+	if (!was || was->kind != o->kind ||
+	    !gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES))
+		return all;
+	old = gw_dependencies_needed(ch->own, ch->base, was);
+	needed = map_new(ch->own);
+	for (uint32_t i = 0; i < old.n; i++)
+		map_put(needed, MAP_KEY(&old.items[i].on->id), needed);
+	for (uint32_t i = 0; i < all.n; i++) {
+		const struct gw_dependency *d = &all.items[i];
+
+		if (mutate("new_needs_unheld"))
+			continue;
+		if (!map_get(needed, MAP_KEY(&d->on->id)) ||
+		    !is_changed_in_one_step(d) || !keeps_part(was, d))
+			all.items[n++] = *d;
+	}
+	all.n = n;
+	return all;
 }

@@ -40,14 +40,18 @@ gw_partner_side(
     const struct gw_change *ch, const struct cl_object *after, bool *replaces)
 {
 	const struct cl_object *old =
-	    after->kind == CL_FOREIGN && !after->deleted
-		? cl_find(ch->base, CL_FOREIGN, after->id)
-		: NULL;
+	    after->kind == CL_FOREIGN ? cl_find(ch->base, CL_FOREIGN, after->id)
+				      : NULL;
 	const struct cl_foreign *is = &after->u.foreign,
 				*was = old ? &old->u.foreign : NULL;
 
-	*replaces = false;
-	if (!was || was->inherited_from != is->inherited_from ||
+	/* To the parent, a dropped partition is like a truncated one. */
+	*replaces = was && after->deleted && was->inherited_from &&
+		    !cl_ddl_find(ch->ddl, CL_TABLE, was->table);
+	if (*replaces)
+		return GW_PARENT_SIDE;
+	if (!was || after->deleted ||
+	    was->inherited_from != is->inherited_from ||
 	    was->validated != is->validated ||
 	    keeps_child(was, is) == keeps_parent(was, is))
 		return GW_NO_SIDE;

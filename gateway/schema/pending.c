@@ -43,6 +43,7 @@ reset(struct gw_pending *p)
 	    .rebind = p->rebind,
 	    .changes = p->changes,
 	    .manner = p->manner,
+	    .stays_local = p->stays_local,
 	    .asks_workers = p->asks_workers,
 	    .drop_unreachable = p->drop_unreachable,
 	    .writers_us = p->writers_us};
@@ -70,6 +71,12 @@ gw_pending_wait_for_writers(struct gw_pending *p, enum gw_ddl_manner manner,
 	p->manner = manner;
 	p->writers_us = us;
 	p->drop_unreachable = drop_unreachable;
+}
+
+void
+gw_pending_stay_local(struct gw_pending *p, bool local)
+{
+	p->stays_local = local;
 }
 
 void

@@ -69,6 +69,9 @@ void gw_pending_enter(struct gw_pending *p, uint32_t database,
  * wait for its shards (drop_fence.h). */
 void gw_pending_wait_for_writers(struct gw_pending *p,
     enum gw_ddl_manner manner, uint64_t us, bool drop_unreachable);
+/* Sets whether the next statement is sure to claim all the dependents that it
+ * concerns together with the object that they depend on (minor.h). */
+void gw_pending_stay_local(struct gw_pending *p, bool local);
 /* Sets whether the next statement may ask the workers for users. */
 void gw_pending_ask_workers(struct gw_pending *p, bool asks);
 /* Gives the transaction the id of its outcome row and locks that row among

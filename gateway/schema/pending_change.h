@@ -8,10 +8,10 @@
 /* The objects that a change takes hold of. */
 struct gw_claim {
 	const struct cl_object *after; /* may be a deleted one */
-	bool changed;  /* false: a table whose index or foreign key changes */
-	bool passive;  /* a table whose writers the change does not concern */
-	bool minor;    /* minor.h */
-	bool lockable; /* as in struct cl_hold */
+	bool changed; /* false: a table whose index or foreign key changes */
+	bool passive; /* a table whose writers the change does not concern */
+	bool minor, local; /* minor.h */
+	bool lockable;     /* as in struct cl_hold */
 	/* It is claimed only because a foreign key links it to a changed table
 	 * (partners.h). */
 	bool partner;
@@ -34,8 +34,9 @@ struct err *gw_change_await_winner(
 /* ---- pending_conflict.c ---- */
 
 struct gw_claims gw_claims_of(struct gw_change *ch);
-/* Adds the names that an object takes and the objects that it needs. */
-void gw_hold_note(struct arena *a, const struct cl_catalog *c,
+/* Adds the names that an object takes and the objects that it needs. `c` is the
+ * outcome of the change. */
+void gw_hold_note(const struct gw_change *ch, const struct cl_catalog *c,
     const struct cl_object *o, struct cl_hold *h);
 /* Another transaction that is in the way of the change, if any. */
 struct cl_blocker gw_claims_blocker(

@@ -6,10 +6,12 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
+#include "cluster/oid.h"
 #include "cluster/privilege.h"
-#include "gateway/schema/depend.h"
+#include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/minor.h"
 #include "gateway/schema/partners.h"
+#include "gateway/worker/worker.h"
 
 /* ---- what a change claims ---- */
 
@@ -65,6 +67,26 @@ claim_child(struct gw_change *ch, struct gw_claims *all, struct map *seen,
 
 	if (c)
 		c->awaits_parent |= of_replaced;
+}
+
+/* Whether the change sets only an index's name, comment or parameters. The name
+ * of a constraint must also differ from those of the table's checks. */
+static bool
+annotates_index(const struct gw_change *ch, const struct cl_object *o)
+{
+	const struct cl_object *was = cl_find(ch->base, CL_INDEX, o->id);
+	struct cl_object is = *o;
+
+	if (!was || o->deleted || o->kind != CL_INDEX ||
+	    !gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES))
+		return false;
+	is.comment = was->comment;
+	is.u.index.options = was->u.index.options;
+	is.u.index.constraint_comment = was->u.index.constraint_comment;
+	if (!is.u.index.constraint)
+		is.u.index.name = was->u.index.name;
+	return gw_same_object(ch->own, was, &is) &&
+	       !gw_same_object(ch->own, was, o);
 }
 
 static void
@@ -171,6 +193,8 @@ gw_claims_of(struct gw_change *ch)
 		enum gw_key_side partner =
 		    gw_partner_side(ch, o, &(bool){false});
 
+		if (annotates_index(ch, o))
+			continue;
 		claim_below_renamed(ch, &all, seen, o);
 		claim_tables_of(ch, &all, seen, o, partner);
 		/* After gw_change_see, ch->catalog lacks a dropped object. */
@@ -251,9 +275,10 @@ note_acls(struct arena *a, const struct cl_catalog *c,
 }
 
 void
-gw_hold_note(struct arena *a, const struct cl_catalog *c,
+gw_hold_note(const struct gw_change *ch, const struct cl_catalog *c,
     const struct cl_object *o, struct cl_hold *h)
 {
+	struct arena *a = ch->own;
 	struct gw_dependencies needs;
 	uint32_t parent, n_roles;
 	const uint32_t *roles = cl_object_roles(o, &n_roles);
@@ -277,7 +302,7 @@ gw_hold_note(struct arena *a, const struct cl_catalog *c,
 		note_use(a, h, cl_object_parent_id(o));
 	if (h->minor)
 		return;
-	needs = gw_dependencies_needed(a, c, o);
+	needs = gw_needs_to_hold(ch, c, o);
 	for (uint32_t i = 0; i < needs.n; i++)
 		note_use(a, h, needs.items[i].on->id);
 }
@@ -323,9 +348,31 @@ holds_name(struct rival *r, struct str name)
 	return false;
 }
 
+static bool
+is_child_of(const struct cl_object *o, const struct cl_object *parent)
+{
+	uint32_t oid;
+
+	if (!o || o->kind != CL_TABLE || !parent || parent->kind != CL_TABLE)
+		return false;
+	oid = cl_object_oid(parent);
+	for (uint32_t i = 0; i < o->u.table.n_parents; i++)
+		if (o->u.table.parents[i] == oid)
+			return true;
+	return o->u.table.partitioning.parent == oid;
+}
+
+/* The nodes keep a table until its drop is published. */
+static bool
+is_held_child(const struct rival *r, const struct cl_object *parent)
+{
+	return is_child_of(cl_find(r->stored, CL_TABLE, r->hold.id), parent);
+}
+
 /* Within one transaction, different ids have different keys. */
 static bool
-needs_object(struct rival *r, const struct cl_object *o, bool minor)
+needs_object(
+    struct rival *r, const struct cl_object *o, const struct cl_hold *wanted)
 {
 	uint32_t key = cl_hold_use_key(r->record.id, o->id);
 	struct cl_hold *h = &r->hold;
@@ -334,7 +381,7 @@ needs_object(struct rival *r, const struct cl_object *o, bool minor)
 	while (cl_hold_read(
 	    r->arena, cl_linked(r->stored, CL_LINK_HELD_USES, key, &at), h))
 		if (h->txn == r->record.id &&
-		    !(minor && gw_tolerates_minor(h->kind, o->kind)))
+		    !gw_tolerates(h->kind, is_held_child(r, o), wanted))
 			return true;
 	return false;
 }
@@ -361,14 +408,16 @@ conflicts(
 	for (uint32_t i = 0; i < wanted->n_uses; i++)
 		if (holds_object(r, wanted->uses[i]) &&
 		    (published || (disturbs_users(h->kind, h->dropped) &&
-				      !(h->minor && gw_tolerates_minor(
-							o->kind, h->kind)))))
+				      !gw_tolerates(o->kind,
+					  is_child_of(o, cl_find(r->stored,
+							     CL_TABLE, h->id)),
+					  h))))
 			return true;
 	for (uint32_t i = 0; i < wanted->n_names; i++)
 		if (holds_name(r, wanted->names[i]))
 			return true;
 	return (disturbs_users(o->kind, o->deleted) &&
-		   needs_object(r, o, wanted->minor)) ||
+		   needs_object(r, o, wanted)) ||
 	       (published && meets_remains(r, o));
 }
 
@@ -381,7 +430,8 @@ wanted_by(struct gw_change *ch, const struct gw_claims *claims)
 	for (uint32_t i = 0; i < claims->n; i++) {
 		all[i].kind = claims->items[i].after->kind;
 		all[i].minor = claims->items[i].minor;
-		gw_hold_note(ch->own, after, claims->items[i].after, &all[i]);
+		all[i].local = claims->items[i].local;
+		gw_hold_note(ch, after, claims->items[i].after, &all[i]);
 	}
 	return all;
 }

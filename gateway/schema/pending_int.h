@@ -26,6 +26,7 @@ struct gw_pending {
 	struct gw_reads *reads;   /* of a serializable block */
 	uint64_t writers_us;      /* gw_pending_wait_for_writers */
 	enum gw_ddl_manner manner;
+	bool stays_local; /* gw_pending_stay_local */
 	bool drop_unreachable;
 	bool begun;      /* by gw_pending_begin */
 	bool identified; /* `outcome` is set and locked */

@@ -201,12 +201,13 @@ make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 		h->passive = false;
 	}
 	h->minor = c->minor;
+	h->local = c->local;
 	h->lockable = c->lockable;
 	h->keeps_keys = h->passive && (h->keeps_keys || c->keeps_keys);
 	h->awaits_parent = h->passive && (h->awaits_parent || c->awaits_parent);
 	h->dropped = o.deleted;
 	h->after = o.deleted ? STR_NONE : encoded(ch->own, &o);
-	gw_hold_note(ch->own, x->after, &o, h);
+	gw_hold_note(ch, x->after, &o, h);
 }
 
 /* Whether other sessions may use the object as the change leaves it. */

@@ -1,11 +1,13 @@
 #include "gateway/schema/rebind.h"
 
 #include "cluster/catalog_kind.h"
-#include "cluster/hierarchy.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
+
+/* A temporary table can be created without the catalog leader. */
+#define CONFIRM_US 2000000u
 
 struct comparing {
 	const struct gw_change *ch;
@@ -144,30 +146,57 @@ gw_rebind_unchanged(struct gw_change *ch, uint32_t table)
 	return c.differs ? restart(ch) : NULL;
 }
 
-struct err *
-gw_rebind_lock_unchanged(
-    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool only)
+static struct gw_change
+change_now(struct gw_stmt *s, struct arena *a)
 {
-	struct gw_change ch = {.stmt = s,
+	return (struct gw_change){.stmt = s,
 	    .arena = a,
 	    .own = a,
-	    .stored = gw_catalog_now(s->worker->catalog)};
-	struct comparing c = {.ch = &ch};
-	const struct cl_table **all = &t;
-	uint32_t n = 1;
+	    .stored = gw_catalog_now(s->worker->catalog),
+	    .base = gw_view_now(s->view, s->worker)};
+}
 
-	if (!gw_pending_in_block(s) || !gw_pending_awaits_users(s) ||
-	    is_own(&ch, t->id))
+bool
+gw_rebind_left_unheld(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	const struct gw_change ch = change_now(s, a);
+
+	return gw_pending_in_block(s) && gw_pending_awaits_users(s) &&
+	       !is_own(&ch, id);
+}
+
+/* A change of a view or a type takes no lock, so only its hold shows it. */
+static struct err *
+await_definition(struct gw_change *ch, uint32_t id)
+{
+	struct cl_hold h;
+
+	if (!cl_hold_read(ch->own, cl_find(ch->stored, CL_HOLD, id), &h) ||
+	    h.minor)
 		return NULL;
-	if (!only)
-		all = cl_descendants(a, s->catalog, t, &n);
-	for (uint32_t i = 0; i < n; i++)
-		TRY(gw_table_lock(s, a, all[i], CL_MAINTENANCE, false));
-	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
-	ch.stored = gw_catalog_now(s->worker->catalog);
-	ch.base = gw_view_now(s->view, s->worker);
-	for (uint32_t i = 0; i < n; i++)
-		compare(&c, cl_find(s->catalog, CL_TABLE, all[i]->id));
+	return gw_rebind_await(ch, cl_hold_blocker(&h));
+}
+
+struct err *
+gw_rebind_lock(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
+    enum cl_table_mode mode)
+{
+	struct gw_change ch = change_now(s, a);
+	struct comparing c = {.ch = &ch};
+	uint64_t until_us;
+
+	if (is_own(&ch, o->id))
+		return NULL;
+	if (o->kind == CL_TABLE)
+		TRY(gw_table_lock_at_manager(s, a, &o->u.table, mode));
+	until_us = world_mono_us(s->worker->world) + CONFIRM_US;
+	(void)gw_catalog_confirm(s->worker->catalog,
+	    until_us < s->deadline_us ? until_us : s->deadline_us);
+	ch = change_now(s, a);
+	if (o->kind != CL_TABLE)
+		TRY(await_definition(&ch, o->id));
+	ch = change_now(s, a);
+	compare(&c, o);
 	return c.differs && can_restart(&ch) && s->pending->rebind->undoable
 		   ? restart(&ch)
 		   : NULL;

@@ -5,6 +5,7 @@
 #ifndef GATEWAY_SCHEMA_REBIND_H
 #define GATEWAY_SCHEMA_REBIND_H
 
+#include "cluster/locks.h"
 #include "cluster/pending.h"
 #include "gateway/worker/stmt.h"
 
@@ -35,11 +36,13 @@ struct err *gw_rebind_check(
 /* For a step that finds its table as wanted. An uncommitted change may undo
  * that, so this waits for it, and returns the error to decide again. */
 struct err *gw_rebind_unchanged(struct gw_change *ch, uint32_t table);
-/* Ends an ALTER TABLE. If that has left its block without a hold on `t`, this
- * locks it, and unless `only` its descendants, against schema changes. Writers
- * continue. Returns an error if the statement has to restart. */
-struct err *gw_rebind_lock_unchanged(
-    struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool only);
+/* Returns whether the statement's block has left the object without a hold. */
+bool gw_rebind_left_unheld(struct gw_stmt *s, struct arena *a, uint32_t id);
+/* Locks a relation or type of the statement's snapshot against the schema
+ * changes that conflict with `mode`. Writers continue. Returns an error if the
+ * statement has to restart. */
+struct err *gw_rebind_lock(struct gw_stmt *s, struct arena *a,
+    const struct cl_object *o, enum cl_table_mode mode);
 /* For a change that was valid before a wait, and now fails with `e`. Returns
  * that, or the error that restarts the statement. */
 struct err *gw_rebind_failed(struct gw_change *ch, struct err *e);

@@ -161,6 +161,7 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	    gw_txn_ddl_manner(
 		p->st->stmt, s->txn == GW_TXN_IDLE && !s->nesting.routine),
 	    d->ddl_wait_us, d->drop_unreachable);
+	gw_pending_stay_local(s->pending, gw_txn_stays_local(p->st->stmt));
 	gw_pending_ask_workers(s->pending,
 	    !d->compat_level || d->compat_level >= CL_FEATURE_TABLE_USERS);
 	if (!gw_txn_changes_cluster(p->st->stmt)) {

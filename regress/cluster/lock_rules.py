@@ -1,7 +1,7 @@
 #!/usr/bin/python3
 """Runs every cell of gateway/lock/rules.def and cluster/row_locks.def with two sessions
-on two gateways, and on PostgreSQL; and the manual's examples of locks. --table prints
-the manual's tables."""
+on two gateways, and on PostgreSQL; pairs of schema changes; and the manual's examples
+of locks. --table prints the manual's tables."""
 import concurrent.futures
 import re
 import sys
@@ -61,6 +61,56 @@ ROW_LOCKERS = {
     "NO_KEY_UPDATE": ("update t set n = 2", "update t set id = id, code = code"),
     "UPDATE": ("delete from t", "update t set id = 2", "update t set code = 2"),
 }
+PAIR_SCHEMA = SCHEMA + """;
+    create type mood as enum ('a', 'b'); create domain small int check (value < 9);
+    create function one() returns int return 1;
+    create table u (id serial primary key, m mood, s small, n int default one());
+    create table twig (id int references u) partition by list (id);
+    create table bud partition of twig default; insert into u default values"""
+LIKE = "create table copy (like t including all)"
+REWRITE = "alter table t add m float default random()"
+# Pairs of transactions. The second of WAITING waits for the first, and those of PASSING
+# pass each other in both orders.
+WAITING = (
+    ("alter table t add check (n > 0) not valid", LIKE),
+    ("alter table t add m int", "create temp table copy (like t) on commit drop"),
+    ("lock t", LIKE),
+    (LIKE, "alter table t add check (n > 0)"),
+    ("alter view seen rename n to m", "create table copy (like seen)"),
+    ("create index on t (n)", "lock t in row exclusive mode"),
+    ("create table r (id int references t)", "lock t in share mode"),
+    ("lock t in row share mode", "create index on t (n); alter table t add m int"),
+    ("alter table t disable trigger user", "update t set n = 3"),
+    ("update t set n = 3", "alter table t add if not exists n int"),
+    ("alter table tree alter n set not null", "truncate leaf"),
+    ("truncate leaf", "create index on tree (n)"),
+    ("alter index t_n rename to by_n", REWRITE),
+    (REWRITE, "alter index t_n rename to by_n"),
+    ("truncate u, twig", "alter domain small add check (value > 0)"),
+    ("alter table t add m mood", "drop type mood cascade"),
+    ("drop table bud", "delete from u"),
+)
+PASSING = (
+    (LIKE, "create index on t (n, id); comment on table t is 'x'"),
+    (LIKE, "create table r (id int references t)"),
+    ("lock t in share mode", "create unique index on t (n)"),
+    ("lock t in row share mode", "alter table t add foreign key (n) references t"),
+    ("select from t for update", "create table r (id int references t)"),
+    ("lock only tree in access share mode", "truncate leaf"),
+    ("update tree set n = 3", "alter table tree alter n set statistics 20"),
+    ("alter table tree disable trigger user", "truncate leaf"),
+    ("alter table tree enable row level security", "delete from leaf"),
+    ("grant select on tree to public", "alter table leaf alter n set not null"),
+    ("create table more partition of tree for values in (3)", "truncate leaf"),
+    ("drop table bud", "insert into u default values"),
+    ("alter index t_n rename to by_n", "create index on t (n, id)"),
+    ("comment on index t_n is 'x'", "alter table t rename to old"),
+    ("alter view seen rename to shown", "alter table t add m int"),
+    ("alter table u add k int", "alter type mood rename value 'a' to 'c'"),
+    ("alter table u add k int", "alter sequence u_id_seq increment 2"),
+    ("truncate u, twig", "create or replace function one() returns int return 2"),
+    ("truncate u, twig", "alter domain small drop constraint small_check"),
+)
 WORDS = {"WAIT": "waits", "PASS": "passes", "LESS": "passes *"}
 pool = concurrent.futures.ThreadPoolExecutor(2)
 
@@ -169,6 +219,49 @@ def run_row_cells(first, second):
            for cell, other in zip(cells, ROW_LOCKERS)
            for held in lockers(other) for wanted in lockers(mode)
            if waits_for_row(first, second, held, wanted) != (cell == "WAIT")], [])
+
+
+def waits_for_block(first, second, held, wanted):
+    """Both transactions commit."""
+    first.execute(PAIR_SCHEMA)
+    first.execute("begin;" + held)
+    done = start(second, "begin;" + wanted, first)
+    waited = not done.done()
+    equal((answer(first, "commit"), done.result(), answer(second, "commit")),
+          ("", "", ""), held + " | " + wanted)
+    return waited
+
+
+def run_pairs(first, second):
+    equal([pair for pair in WAITING if not waits_for_block(first, second, *pair)], [])
+    equal([(held, wanted) for pair in PASSING for held, wanted in (pair, pair[::-1])
+           if waits_for_block(first, second, held, wanted)], [])
+
+
+def run_table_locks(owner, writer):
+    """A writer may go on to other partitions, and lock the table that it has named."""
+    for name, one, two in (("tree", 1, 2), ("tree", 2, 1), ("seen", 1, 2)):
+        owner.execute(SCHEMA)
+        writer.execute(f"begin; delete from {name} where id = {one}")
+        done = start(owner, f"begin; lock {name} in exclusive mode", writer)
+        check(not done.done(), name, "was locked")
+        then = f"delete from {name} where id = {two}; lock {name}; commit"
+        equal(answer(writer, then), "", name)
+        equal((done.result(), answer(owner, "commit")), ("", ""), name)
+
+
+@claim
+def skaidb_orders_pairs_of_transactions():
+    with Cluster(nodes=1, gateways=2) as cluster:
+        run_pairs(cluster.connect(0).cursor(), cluster.connect(1).cursor())
+        run_table_locks(cluster.connect(0).cursor(), cluster.connect(1).cursor())
+
+
+@claim
+def postgresql_orders_those_pairs_alike():
+    with Postgres("fsync = off") as server:
+        run_pairs(server.connect().cursor(), server.connect().cursor())
+        run_table_locks(server.connect().cursor(), server.connect().cursor())
 
 
 @claim

@@ -706,6 +706,7 @@ def a_change_without_effect_waits_for_its_uncommitted_reverse():
 
 @claim
 def a_change_without_effect_keeps_its_reverse_waiting():
+    """For an older program it lets writers pass."""
     owner, user, writer = fresh(), Session(), Session()
     drop = "other drop constraint if exists c"
     add = "other add constraint c check (v = 0)"
@@ -715,7 +716,7 @@ def a_change_without_effect_keeps_its_reverse_waiting():
             ("t add if not exists spare int", "t drop spare"),
             ("tree alter k drop not null", "leaf1 alter k set not null"),
             (drop, add)):
-        owner.cur.execute("begin; alter table " + same)
+        owner.cur.execute(BEGIN_11 + "alter table " + same)
         result = user.blocked("alter table " + reverse, by=owner)
         equal((writer.run("update other set v = 0"), owner.run(
             "update other set v = 0; alter table other add w int; rollback"),

@@ -46,7 +46,7 @@ st_object_locks_valid(const struct cl_object_lock *locks, uint32_t n)
 		if (locks[i].kind < CL_LOCK_ON_TABLE ||
 		    locks[i].kind > CL_LOCK_ON_PAIR ||
 		    locks[i].mode < CL_ACCESS_SHARE ||
-		    locks[i].mode > CL_MAINTENANCE)
+		    locks[i].mode > CL_MODE_MAX)
 			return false;
 	return true;
 }

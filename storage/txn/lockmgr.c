@@ -132,7 +132,7 @@ modes_held(const struct st_lockmgr *m, const struct entry *of)
 {
 	uint32_t modes = 0;
 
-	for (int mode = 1; mode <= CL_MAINTENANCE; mode++) {
+	for (int mode = 1; mode <= CL_MODE_MAX; mode++) {
 		struct cl_object_lock l = of->lock;
 		const struct entry *e;
 

@@ -4,6 +4,8 @@
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/pending_int.h"
+#include "gateway/session/txn/txn_schema.h"
 
 #define BAD_TABLE ERRCODE_INVALID_TABLE_DEFINITION
 
@@ -46,11 +48,14 @@ hold_tree(struct gw_edit *e)
 	const struct cl_table **all =
 	    sql_part_tables(e->a, e->env.catalog, e->table, &n);
 
+	/* A new version would stop the writers. */
+	e->cosmetic = e->ch->stmt->pending->manner == GW_DDL_PASSIVE &&
+		      gw_has_level(e->ch->stmt, CL_FEATURE_ONLINE_DDL);
 	for (uint32_t i = 1; i < n; i++) {
 		struct cl_object o =
 		    *cl_find(e->env.catalog, CL_TABLE, all[i]->id);
 
-		o.u.table.version++;
+		o.u.table.version += !e->cosmetic;
 		if (o.u.table.partitioning.strategy)
 			cl_ddl_replace(e->ch->ddl, &o);
 	}
@@ -359,7 +364,7 @@ gw_partition_alter(struct gw_alter_run *x)
 		TRY(check_on_partition(x, parent, x->cmds[i]));
 	if (!x->t->partitioning.strategy)
 		return gw_alter_run_commands(x);
-	if (x->cmds[0]->partition)
+	if (x->cmds[0]->partition || gw_txn_stays_local(x->p->st->stmt))
 		return gw_alter_run_commands(x);
 	TRY(gw_partition_lock(x->p, x->t));
 	TRY(gw_partition_refresh(x->p, oid, &x->t));

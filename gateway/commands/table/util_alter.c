@@ -28,6 +28,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/modify/series_rules.h"
+#include "sql/bind/new_refusal.h"
 
 static void
 add(struct gw_alter_run *x, const struct gw_alter_op *op, void *arg)
@@ -1002,6 +1003,30 @@ alter_plain_table(struct gw_alter_run *x)
 	return gw_validation_end(s, e ? e : gw_alter_run_commands(x));
 }
 
+static struct err *
+hold_table(struct gw_edit *e)
+{
+	e->cosmetic = true;
+	return NULL;
+}
+
+/* A statement that has found its table as wanted must keep it so until COMMIT.
+ * A writer that passed it could then wait for that lock, and deadlock with a
+ * later change. So writers pass only for programs of release 0.5.0. */
+static struct err *
+keep_unchanged(struct gw_alter_run *x, const struct cl_table *t)
+{
+	struct gw_stmt *s = &x->p->stmt;
+
+	if (!gw_rebind_left_unheld(s, x->a, t->id))
+		return NULL;
+	if (gw_has_level(s, CL_FEATURE_LOCK_RULES) &&
+	    !sql_session_is_for_11(x->a, &x->p->env))
+		return gw_alter_edit(x, NULL, hold_table, NULL);
+	return gw_rebind_lock(
+	    s, x->a, cl_find(s->catalog, CL_TABLE, t->id), CL_MAINTENANCE);
+}
+
 struct err *
 gw_util_alter(struct gw_session *s, struct gw_portal *p)
 {
@@ -1040,7 +1065,7 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 		TRY(gw_partition_alter(&x));
 	else
 		TRY(alter_plain_table(&x));
-	return gw_rebind_lock_unchanged(&p->stmt, x.a, named, at->only);
+	return keep_unchanged(&x, named);
 }
 
 /* ---- RENAME ---- */

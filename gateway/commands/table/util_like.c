@@ -2,7 +2,9 @@
 #include "cluster/options.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/partition/partition.h"
+#include "gateway/schema/rebind.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/definition.h"
 
@@ -158,14 +160,12 @@ find_source(struct gw_portal *p, const struct sql_name *name,
 	return NULL;
 }
 
-struct err *
-gw_like_read(struct gw_portal *p, const struct sql_like *clause,
-    const char *name, struct gw_like *out)
+static struct err *
+read_source(struct gw_portal *p, const struct cl_object *o, const char *name,
+    struct gw_like *out)
 {
-	const struct cl_object *o;
+	const struct sql_like *clause = out->clause;
 
-	TRY(find_source(p, &clause->table, &o));
-	*out = (struct gw_like){.clause = clause, .id = o->id};
 	switch (o->kind) {
 	case CL_TABLE:
 		TRY(read_table(p, &o->u.table, out));
@@ -187,4 +187,21 @@ gw_like_read(struct gw_portal *p, const struct sql_like *clause,
 			gw_kind_plural(o->kind)),
 		    clause->table.position);
 	}
+}
+
+/* A block may go on to replace the source by its copy, which must then have all
+ * of its changes. */
+struct err *
+gw_like_read(struct gw_portal *p, const struct sql_like *clause,
+    const char *name, struct gw_like *out)
+{
+	const struct cl_object *o;
+
+	TRY(find_source(p, &clause->table, &o));
+	*out = (struct gw_like){.clause = clause, .id = o->id};
+	TRY(read_source(p, o, name, out));
+	if (!gw_has_level(&p->stmt, CL_FEATURE_LOCK_RULES) ||
+	    sql_session_is_for_11(p->arena, &p->env))
+		return NULL;
+	return gw_rebind_lock(&p->stmt, p->arena, o, CL_DEFINITION_READ);
 }

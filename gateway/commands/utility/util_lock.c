@@ -17,6 +17,8 @@
 
 /* After a wait this long, another gateway may have changed the catalog. */
 #define WAITED_US 10000u
+/* How long the first attempt waits for the writers of a partition. */
+#define PAUSE_US 20000u
 
 /* The relations of one name: itself, its partitions, and those that a view
  * reads. */
@@ -108,14 +110,19 @@ check_target(struct gw_portal *p, const struct cl_object *o)
 	return may_lock(p, o, p->stmt.as_role);
 }
 
+/* With a pause other than 0, it may set *busy instead. */
 static struct err *
-lock_target(struct gw_portal *p, const struct cl_object *o)
+lock_target(struct gw_portal *p, const struct cl_object *o, uint64_t pause_us,
+    bool *busy)
 {
 	const struct sql_lock *l = &p->st->stmt->u.lock;
 	enum cl_table_mode mode = (enum cl_table_mode)l->mode;
 
 	if (o->kind == CL_TABLE && mode >= CL_SHARE)
 		gw_locked_read_begin(&p->stmt, &o->u.table, mode);
+	if (o->kind == CL_TABLE && pause_us)
+		return gw_table_lock_unless_busy(
+		    &p->stmt, p->arena, &o->u.table, mode, pause_us, busy);
 	if (o->kind == CL_TABLE)
 		return gw_table_lock(
 		    &p->stmt, p->arena, &o->u.table, mode, l->nowait);
@@ -123,14 +130,34 @@ lock_target(struct gw_portal *p, const struct cl_object *o)
 	    &p->stmt, p->arena, o->id, o->u.view.name, mode, l->nowait);
 }
 
+/* The nodes know a writer only in the tables that have its rows, and not in the
+ * parent or view that it has named. It could deadlock with a request that kept
+ * those while it waited. So the request backs off, with a growing pause. */
 static struct err *
 lock_targets(const struct gw_lock_request *r)
 {
-	for (uint32_t i = 0; i < r->n; i++) {
-		TRY(lock_target(r->arg, r->relations[i]));
-		gw_uses_lock(
-		    r->stmt->view->uses, cl_object_oid(r->relations[i]));
+	struct gw_stmt *s = r->stmt;
+	bool backs_off = r->mode >= CL_SHARE && !r->nowait && s->locks &&
+			 gw_has_level(s, CL_FEATURE_ONLINE_DDL);
+	uint32_t before = backs_off ? gw_rowlocks_savepoint(s->locks) : 0;
+	uint64_t pause_us = backs_off ? PAUSE_US : 0;
+
+	for (uint32_t i = 0; i < r->n;) {
+		const struct cl_object *o = r->relations[i];
+		bool busy = false;
+
+		TRY(lock_target(r->arg, o, i ? pause_us : 0, &busy));
+		i = busy ? 0 : i + 1;
+		if (!busy)
+			continue;
+		gw_rowlocks_back(s->locks, before);
+		TRY(gw_table_await_conflicting(
+		    s, r->arena, o->id, r->mode, WORLD_FOREVER / 2));
+		before = gw_rowlocks_savepoint(s->locks);
+		pause_us += pause_us < WORLD_FOREVER / 4 ? pause_us : 0;
 	}
+	for (uint32_t i = 0; i < r->n; i++)
+		gw_uses_lock(s->view->uses, cl_object_oid(r->relations[i]));
 	return NULL;
 }
 
@@ -176,9 +203,9 @@ lock_once(
 	add_target(p->arena, &t, o);
 	for (uint32_t i = 0; i < t.n; i++) {
 		/* Writers lock partitions, and not the partitioned table. */
-		bool below =
-		    i || !l->only[name - l->tables.items] ||
-		    (o->kind == CL_TABLE && o->u.table.partitioning.strategy);
+		bool below = i || !l->only[name - l->tables.items] ||
+			     (l->mode >= CL_SHARE && o->kind == CL_TABLE &&
+				 o->u.table.partitioning.strategy);
 
 		if (below)
 			add_partitions(p, &t, t.items[i]);

@@ -87,6 +87,16 @@ manner_of_commands(const struct sql_alter_cmd *cmds, uint32_t n, bool alone)
 	return manner;
 }
 
+/* A table without a parent or a query concerns only the tables that it
+ * references. */
+static enum gw_ddl_manner
+manner_of_new_table(const struct sql_create_table *ct)
+{
+	if (ct->inherits.n)
+		return GW_DDL_PASSIVE;
+	return ct->partition_of || ct->as ? GW_DDL_EXCLUSIVE : GW_DDL_SHARED;
+}
+
 static bool
 constrains_domain(const struct sql_alter_type *at)
 {
@@ -115,8 +125,7 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone)
 		return stmt->u.vacuum.cluster ? GW_DDL_PASSIVE
 					      : GW_DDL_EXCLUSIVE;
 	case SQL_STMT_CREATE_TABLE:
-		return stmt->u.create_table->inherits.n ? GW_DDL_PASSIVE
-							: GW_DDL_EXCLUSIVE;
+		return manner_of_new_table(stmt->u.create_table);
 	case SQL_STMT_RENAME:
 		return stmt->u.rename.object == SQL_OBJ_INDEX
 			   ? GW_DDL_UNLOCKED
@@ -138,6 +147,53 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone)
 		break;
 	}
 	return concurrently ? GW_DDL_CONCURRENT : GW_DDL_EXCLUSIVE;
+}
+
+static bool
+is_local_command(enum sql_alter_kind kind)
+{
+	switch (kind) {
+	case SQL_ALTER_OWNER:
+	case SQL_ALTER_ENABLE_TRIGGER:
+	case SQL_ALTER_DISABLE_TRIGGER:
+	case SQL_ALTER_ENABLE_ROW_SECURITY:
+	case SQL_ALTER_DISABLE_ROW_SECURITY:
+	case SQL_ALTER_FORCE_ROW_SECURITY:
+	case SQL_ALTER_NO_FORCE_ROW_SECURITY:
+	case SQL_ALTER_ATTACH:
+		return true;
+	default:
+		return false;
+	}
+}
+
+bool
+gw_txn_stays_local(const struct sql_stmt *stmt)
+{
+	switch (stmt->kind) {
+	case SQL_STMT_ALTER_OBJECT:
+	case SQL_STMT_COMMENT:
+	case SQL_STMT_CREATE_TABLE:
+	case SQL_STMT_CREATE_TRIGGER:
+	case SQL_STMT_DROP:
+	case SQL_STMT_GRANT:
+	case SQL_STMT_POLICY:
+	case SQL_STMT_STATISTICS:
+		return true;
+	case SQL_STMT_RENAME:
+		return stmt->u.rename.object == SQL_OBJ_TABLE;
+	case SQL_STMT_ALTER_TYPE:
+		return stmt->u.alter_type->action == SQL_DOMAIN_DEFAULT ||
+		       stmt->u.alter_type->action == SQL_DOMAIN_DROP_NOT_NULL ||
+		       stmt->u.alter_type->action == SQL_DOMAIN_DROP_CONSTRAINT;
+	case SQL_STMT_ALTER_TABLE:
+		for (uint32_t i = 0; i < stmt->u.alter_table.n_cmds; i++)
+			if (!is_local_command(stmt->u.alter_table.cmds[i].kind))
+				return false;
+		return true;
+	default:
+		return false;
+	}
 }
 
 /* The statement may refer to columns that the block has brought to an open

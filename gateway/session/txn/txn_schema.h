@@ -35,5 +35,7 @@ struct err *gw_txn_schema_copy(struct gw_portal *p, bool *waited);
 /* Follows from the table lock that PostgreSQL takes for the statement. `alone`:
  * it begins a transaction outside a block or routine. */
 enum gw_ddl_manner gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone);
+/* Returns the argument of gw_pending_stay_local. */
+bool gw_txn_stays_local(const struct sql_stmt *stmt);
 
 #endif

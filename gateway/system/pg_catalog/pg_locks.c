@@ -40,13 +40,9 @@ is_advisory(const struct cl_lock_info *l)
 static bool
 translate(const struct cl_catalog *c, struct cl_lock_info *l)
 {
-	if (l->mode >
-	    (l->kind == CL_LOCK_ON_ROW ? CL_ROW_UPDATE : CL_MAINTENANCE))
+	if (l->mode > (l->kind == CL_LOCK_ON_ROW ? CL_ROW_UPDATE : CL_MODE_MAX))
 		return false;
-	if (l->mode == CL_SCHEMA_CHANGE)
-		l->mode = CL_ACCESS_EXCLUSIVE;
-	if (l->mode == CL_MAINTENANCE)
-		l->mode = CL_SHARE_UPDATE_EXCLUSIVE;
+	l->mode = (uint8_t)cl_mode_in_postgres(l->mode);
 	if (!is_advisory(l))
 		name_relation(c, l);
 	/* Internal tables have no database. */

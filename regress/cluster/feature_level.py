@@ -506,6 +506,30 @@ def raise_level(cluster, level=12):
 
 
 @claim
+def only_an_index_of_level_12_stores_its_included_columns():
+    query = "set enable_seqscan = off; {} select b from t where a = 1"
+
+    def is_index_only(cluster):
+        return "Index Only" in str(cluster.query(query.format("explain")))
+
+    with Cluster(2, 1, level=11) as cluster:
+        cluster.query("""create table t (k int primary key, a int, b int);
+            create index on t (a) include (b); insert into t values (1, 1, 1)""")
+        check(not is_index_only(cluster), "at level 11")
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        cluster.wait_works()
+        raise_level(cluster)
+        cluster.query("update t set b = 2")
+        check(not is_index_only(cluster), "after the raise")
+        equal(cluster.query(query.format("")), [(2,)])
+        cluster.query("create index on t (a) include (b)")
+        check(is_index_only(cluster), "with a new index")
+        equal(cluster.query(query.format("")), [(2,)])
+
+
+@claim
 def stored_results_keep_their_meaning_in_a_raise_and_in_a_restore():
     with (tempfile.TemporaryDirectory() as folder,
           Source(0, groups=1, feature_level="9") as cluster):

@@ -88,8 +88,9 @@ BROKEN = (
 )
 
 INDEXES = (
-    "(a, b)", "(a desc, b)", "(b desc nulls last)", "(i)", "((a + d))",
-    "(lower(b), a) where f", "(d) where a > 3", "(a) where b is not null",
+    "(a, b)", "(a desc, b) include (d, f)", "(b desc nulls last)",
+    "(i) include (a, b, d, f)", "((a + d))", "(lower(b), a) where f",
+    "(d) include (a, b) where a > 3", "(a) where b is not null",
 )
 
 

@@ -166,6 +166,16 @@ def reindex_in_a_snapshot_leaves_the_rows_to_other_snapshots():
 
 
 @claim
+def an_older_program_uses_the_indexes_after_reindex_in_its_snapshot():
+    owner = fresh()
+    owner.cur.execute("insert into t select g, g, 0 from generate_series(3, 2000) g")
+    owner.cur.execute(REPEATABLE + "set local skaidb.compatibility_level = 11;"
+                      "select; reindex table t")
+    plan = owner.run("explain (costs off) select v from t where code = 2")
+    equal(plan[0], ("Index Scan using t_code_key on t",))
+
+
+@claim
 def a_new_unique_index_does_not_make_a_serializable_reader_a_writer():
     for write, wanted in ("", None), ("update other set v = 2;", "40001"):
         owner, rival = fresh(), Session()

@@ -25,6 +25,7 @@
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/view.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/system.h"
 #include "sql/constraint/deferred.h"
@@ -284,7 +285,10 @@ method_for(const struct reindexing *x, const struct cl_table *t)
 	bool in_block = gw_pending_in_block(s);
 	bool uses_rows = in_block && gw_pending_uses_rows(s, t->id);
 	bool has_snapshot = gw_txn_info(x->p->session).snapshot != NULL;
-	bool deferred, prefers = false;
+	/* Older programs go on using the indexes in that snapshot. */
+	bool prefers = has_snapshot &&
+		       sql_written_for(x->p->arena, &x->p->env, SQL_RELEASE_11);
+	bool deferred;
 	const struct cl_index *index;
 
 	if (x->rewrites || cl_id_is_temp(t->id))

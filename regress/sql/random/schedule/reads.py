@@ -86,9 +86,8 @@ class Watch:
 
     def has_changed(self):
         # A transaction that writes no row can come first in the serial order, unless
-        # it changes a table that another one has used. Unique values are rows.
-        if not any(WRITE.search(sql) or " for " in sql or "unique" in sql
-                   for sql in self.own):
+        # it changes a table that another one has used.
+        if not any(WRITE.search(sql) or " for " in sql for sql in self.own):
             if not relations(filter(is_change, self.own)) & relations(self.others):
                 return False
         self.sample()

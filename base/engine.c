@@ -189,6 +189,18 @@ engine_run_durable(struct engine *e, uint64_t lane,
 	return run_and_wait(e, &job, run, arg);
 }
 
+enum engine_result
+engine_run_sporadic(struct engine *e, uint64_t lane,
+    void (*run)(struct kv *kv, void *arg), void *arg)
+{
+	struct engine_job job = {.lane = lane,
+	    .kind = ENGINE_WRITE,
+	    .durable = true,
+	    .sporadic = true};
+
+	return run_and_wait(e, &job, run, arg);
+}
+
 void
 engine_run_prefetch(
     struct engine *e, void (*run)(struct kv *kv, void *arg), void *arg)

@@ -117,6 +117,9 @@ struct engine_job {
 	 * it where it flushes, and flush for many at once. All jobs of a lane,
 	 * or none. */
 	bool durable;
+	/* A durable job after which polling for the next one is not worth its
+	 * processor time. */
+	bool sporadic;
 	/* A handful of operations by key: handing it to another thread and back
 	 * may take longer than running it. */
 	bool light;
@@ -191,6 +194,9 @@ enum engine_result engine_run_slow(struct engine *e, uint64_t lane,
     enum engine_kind kind, void (*run)(struct kv *kv, void *arg), void *arg);
 /* In a fiber: a writing job that is durable on return. */
 enum engine_result engine_run_durable(struct engine *e, uint64_t lane,
+    void (*run)(struct kv *kv, void *arg), void *arg);
+/* The same for a job that is sporadic (see struct engine_job). */
+enum engine_result engine_run_sporadic(struct engine *e, uint64_t lane,
     void (*run)(struct kv *kv, void *arg), void *arg);
 /* In a fiber: runs a short reading job, and also waits for the pages that it
  * has requested with kv_prefetch. */

@@ -150,6 +150,12 @@ put_entry(struct cl_catalog *c, struct cl_catalog_entry *e)
 	struct tree_item *old = tree_get(*live, e->o.id);
 	uint64_t key = cl_pair_key(e->o.kind, e->o.id);
 
+	/* Most links stay, and are cheaper to replace than to remove and add.
+	 */
+	if (old)
+		cl_stamps_update(c, cl_item_object(old), false);
+	if (!e->o.deleted)
+		cl_links_update(c, &e->item, true);
 	if (old)
 		cl_links_update(c, old, false);
 	if (e->o.deleted) {
@@ -159,7 +165,7 @@ put_entry(struct cl_catalog *c, struct cl_catalog_entry *e)
 	}
 	tree_put(live, e->o.id, &e->item);
 	tree_remove(&c->deleted, key);
-	cl_links_update(c, &e->item, true);
+	cl_stamps_update(c, &e->o, true);
 }
 
 static void put_object(struct builder *b, const struct cl_object *o);

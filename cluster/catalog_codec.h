@@ -190,7 +190,8 @@ void cl_shards_read(struct reader *r, struct cl_object *o);
 
 /* The feature level that its optional fields need; 0 if it has none. */
 uint32_t cl_optional_level(const struct cl_object *o);
-void cl_optional_put(struct buf *b, const struct cl_object *o);
+/* Returns false, with nothing written, if it has none. */
+bool cl_optional_put(struct buf *b, const struct cl_object *o);
 void cl_optional_read(struct reader *r, struct cl_object *o);
 
 #endif

@@ -42,9 +42,10 @@ cl_item_object(const struct tree_item *item)
 	return item ? &((const struct cl_catalog_entry *)item)->o : NULL;
 }
 
-/* Adds or removes the links of an entry, in a snapshot that is being made. */
+/* Adds or removes the links of an entry, in a snapshot that is being made. A
+ * link that the entry's successor has taken over stays. */
 void cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add);
-/* The part of that which renews the stamps. */
+/* Renews the stamps that the addition or removal of an object affects. */
 void cl_stamps_update(
     struct cl_catalog *c, const struct cl_object *o, bool add);
 /* The key of CL_LINK_NAME. The overloads of a routine share one. */

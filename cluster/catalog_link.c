@@ -24,7 +24,7 @@ link_from(const struct update *u, enum cl_link link, uint32_t key)
 
 	if (u->add)
 		tree_put(t, cl_pair_key(key, u->id), u->item);
-	else
+	else if (tree_get(*t, cl_pair_key(key, u->id)) == u->item)
 		tree_remove(t, cl_pair_key(key, u->id));
 }
 
@@ -311,7 +311,6 @@ cl_links_update(struct cl_catalog *c, struct tree_item *item, bool add)
 		link_if_set(&u, CL_LINK_CHILDREN, parent);
 		link_names(&u, o, name);
 	}
-	cl_stamps_update(c, o, add);
 	link_collations(&u, o);
 	link_roles(&u, o);
 	cl_each_need(o, link_need, &u);

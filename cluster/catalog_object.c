@@ -270,14 +270,13 @@ void
 cl_object_encode(struct buf *b, const struct cl_object *o)
 {
 	const struct cl_kind_info *k = kind_of(o->kind);
-	bool optional = cl_optional_level(o) != 0;
+	size_t format_at = b->len;
 
 	ASSERT(k && !o->deleted);
-	buf_u8(
-	    b, (uint8_t)(format_of(k, o) | (optional ? FORMAT_OPTIONAL : 0)));
+	buf_u8(b, (uint8_t)format_of(k, o));
 	k->put(b, o);
-	if (optional)
-		cl_optional_put(b, o);
+	if (cl_optional_put(b, o))
+		b->p[format_at] |= FORMAT_OPTIONAL;
 }
 
 /* As cl_object_decode; texts are views into `bytes`. */

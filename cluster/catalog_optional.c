@@ -2,6 +2,7 @@
  * entries of (tag, element, value), sorted by tag and element, and end with a
  * zero tag. The element is the position of a column or check in its list, and
  * otherwise 0. A field with its zero value has no entry. */
+#include <pthread.h>
 #include <stddef.h>
 
 #include "cluster/catalog_codec.h"
@@ -386,9 +387,54 @@ is_set(const struct field *f, struct holders h, uint32_t element)
 	}
 }
 
-/* Rules out most tags cheaply: each encoding of an object looks at all. */
-#define MAY_HAVE(o, tag)                                                       \
-	(fields[tag].holder >= ANY_OBJECT || fields[tag].holder == (o)->kind)
+/* By kind: the tags that its objects can have, in ascending order. Each
+ * encoding of an object looks at all of them. */
+static struct tags {
+	uint16_t list[N_TAGS], n;
+} tags_by_kind[CL_KIND_MAX + 1];
+
+static bool
+may_hold(unsigned kind, unsigned holder)
+{
+	switch (holder) {
+	case ANY_OBJECT:
+		return true;
+	case COLUMN:
+		return kind == CL_TABLE || kind == CL_VIEW || kind == CL_TYPE;
+	case CHECK:
+		return kind == CL_TABLE || kind == CL_TYPE;
+	case INDEX_COLUMN:
+		return kind == CL_INDEX;
+	case LABEL:
+		return kind == CL_TYPE;
+	case GROUP:
+	case FORMER:
+		return kind == CL_PLACEMENT;
+	default:
+		return kind == holder;
+	}
+}
+
+static void
+list_tags(void)
+{
+	for (unsigned kind = CL_COUNTER; kind <= CL_KIND_MAX; kind++) {
+		struct tags *t = &tags_by_kind[kind];
+
+		for (uint16_t tag = 1; tag < N_TAGS; tag++)
+			if (may_hold(kind, fields[tag].holder))
+				t->list[t->n++] = tag;
+	}
+}
+
+static const struct tags *
+tags_of(const struct cl_object *o)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+
+	pthread_once(&once, list_tags);
+	return &tags_by_kind[(unsigned)o->kind <= CL_KIND_MAX ? o->kind : 0];
+}
 
 static uint32_t
 level_of_tag(size_t tag)
@@ -414,14 +460,14 @@ has_newer_memberships(const struct cl_role *r)
 uint32_t
 cl_optional_level(const struct cl_object *o)
 {
+	const struct tags *tags = tags_of(o);
+
 	if (o->kind == CL_ROLE && has_newer_memberships(&o->u.role))
 		return CL_FEATURE_POSTGRES_17;
-	for (size_t tag = N_TAGS - 1; tag; tag--) {
-		struct holders h;
+	for (size_t k = tags->n; k--;) {
+		size_t tag = tags->list[k];
+		struct holders h = holders_of(o, fields[tag].holder);
 
-		if (!MAY_HAVE(o, tag))
-			continue;
-		h = holders_of(o, fields[tag].holder);
 		for (uint32_t i = 0; i < h.n; i++)
 			if (is_set(&fields[tag], h, i))
 				return level_of_tag(tag);
@@ -499,15 +545,16 @@ put_value(struct buf *b, const struct field *f, struct holders h, uint32_t i)
 	}
 }
 
-void
+bool
 cl_optional_put(struct buf *b, const struct cl_object *o)
 {
-	for (size_t tag = 1; tag < N_TAGS; tag++) {
-		struct holders h;
+	const struct tags *tags = tags_of(o);
+	size_t start = b->len;
 
-		if (!MAY_HAVE(o, tag))
-			continue;
-		h = holders_of(o, fields[tag].holder);
+	for (size_t k = 0; k < tags->n; k++) {
+		size_t tag = tags->list[k];
+		struct holders h = holders_of(o, fields[tag].holder);
+
 		for (uint32_t i = 0; i < h.n; i++) {
 			if (!is_set(&fields[tag], h, i))
 				continue;
@@ -516,7 +563,10 @@ cl_optional_put(struct buf *b, const struct cl_object *o)
 			put_value(b, &fields[tag], h, i);
 		}
 	}
+	if (b->len == start)
+		return false;
 	buf_varint(b, 0);
+	return true;
 }
 
 static void

@@ -103,7 +103,7 @@ bool
 gw_relay_is_strict(const struct gw_relay *r)
 {
 	return gw_level(r->w) >= CL_FEATURE_ORDERED_NOTIFY &&
-	       !cl_catalog_is_mirror(gw_worker_catalog(r->w));
+	       !cl_catalog_is_mirror(gw_catalog_now(r->w->catalog));
 }
 
 bool

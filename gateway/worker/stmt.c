@@ -184,7 +184,8 @@ gw_stmt_at_node(struct arena *a, uint32_t member, const char *why)
 uint32_t
 gw_level(const struct gw_worker *w)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(gw_worker_catalog(w));
+	const struct cl_cluster *c =
+	    cl_catalog_cluster(gw_catalog_now(w->catalog));
 
 	return c ? c->level : 0;
 }

@@ -212,6 +212,15 @@ poll_flushes(struct engine_wt *e, uint64_t since_us)
 		sched_yield();
 }
 
+static bool
+has_sporadic(const struct list *jobs)
+{
+	LIST_FOREACH(at, jobs)
+	if (LIST_ENTRY(at, struct engine_job, link)->sporadic)
+		return true;
+	return false;
+}
+
 static void
 flusher_main(void *arg)
 {
@@ -226,7 +235,8 @@ flusher_main(void *arg)
 	st_wt_session(&e->store, &kv, arena);
 	while (take_flushes(e, &jobs, &flushes)) {
 		bool lone =
-		    world_mono_us(e->base.world) - idle_since <= LONE_GAP_US;
+		    world_mono_us(e->base.world) - idle_since <= LONE_GAP_US &&
+		    !has_sporadic(&jobs);
 
 		run_all(&kv, &jobs);
 		lone &= atomic_load(&e->store.committed) <= LONE_BYTES;

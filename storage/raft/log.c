@@ -362,13 +362,24 @@ applied_are_durable(struct st_node *n, struct list *flushing)
 	}
 }
 
+static bool
+changes_catalog(const struct batch *b)
+{
+	for (uint32_t i = 0; i < b->n; i++)
+		if (b->items[i].item->group->gid.placement ==
+		    CL_PLACEMENT_CATALOG)
+			return true;
+	return false;
+}
+
 static enum engine_result
 append_durably(struct st_node *n, struct batch *b)
 {
 	enum engine_result r;
 
 	b->generation = st_generation_take(n);
-	r = engine_run_durable(n->engine, ST_LANE_LOG, append_job, b);
+	r = (changes_catalog(b) ? engine_run_sporadic : engine_run_durable)(
+	    n->engine, ST_LANE_LOG, append_job, b);
 	if (r == ENGINE_OK)
 		st_generation_flushed(n, b->generation);
 	return r;

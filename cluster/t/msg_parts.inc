@@ -424,7 +424,7 @@ static const struct cl_relay_poll relay_poll_msg = {
     1, 2, 3, 1, 0, 4, 5, 6, 7, 8, 9, relay_workers, 1, relay_answers, 1};
 static const struct cl_relay_mail relay_mail_msg = {
     1, 2, 3, 4, 5, 6, 7, 8, relay_workers, 1, relay_letters, 1};
-static const struct cl_relay_send relay_send_msg = {1, 2, 3, {"b", 1}};
+static const struct cl_relay_send relay_send_msg = {1, 2, 3, {"b", 1}, 0};
 static const struct cl_relay_sent relay_sent_msg = {1, 2, relay_answers, 1};
 static const struct cl_notify notify_msg = {1, 2, 1, notifications, 1};
 static const struct cl_sessions_get sessions_get_msg = {1, 2, 3};

@@ -75,7 +75,7 @@ go_back(struct cl_table *t, const struct cl_table *stored)
 
 static void
 store_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h,
-    const struct cl_object *stored, bool is_undo)
+    const struct cl_object *stored, bool is_undo, bool was_exposed)
 {
 	struct cl_object o = h->dropped ? *stored : decoded(a, h, h->after);
 	struct cl_table *t = &o.u.table;
@@ -83,9 +83,11 @@ store_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h,
 	keep_dropped_columns(a, t, &stored->u.table);
 	if (is_undo)
 		go_back(t, &stored->u.table);
-	/* Nodes stop the writers of other sessions by the version. */
+	/* Nodes stop the writers of other sessions by the version. Those know
+	 * the committed one, or that of an exposed hold. */
 	if (!h->created && !h->exposed &&
-	    t->version == decoded(a, h, h->before).u.table.version)
+	    (t->version == decoded(a, h, h->before).u.table.version ||
+		(was_exposed && h->dropped)))
 		t->version++;
 	o.unnamed = stored->unnamed;
 	t->name = stored->u.table.name;
@@ -118,14 +120,15 @@ gw_hold_store(
 	const struct cl_object *stored = cl_ddl_find(d, h->kind, h->id);
 	struct cl_object o = cl_hold_object(a, h);
 	struct cl_hold old;
+	bool was_held = cl_hold_read(a, cl_ddl_find(d, CL_HOLD, h->id), &old);
 
-	if (h->passive && cl_hold_read(a, cl_ddl_find(d, CL_HOLD, h->id), &old))
+	if (h->passive && was_held)
 		restore_table(d, a, &old);
 	put(d, &o);
 	if (h->passive)
 		return;
 	if (stored && h->kind == CL_TABLE) {
-		store_table(d, a, h, stored, is_undo);
+		store_table(d, a, h, stored, is_undo, was_held && old.exposed);
 		return;
 	}
 	if (!h->created || h->dropped || !cl_kind_reaches_nodes(h->kind))

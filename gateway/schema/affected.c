@@ -93,21 +93,34 @@ gw_affected_partner(struct gw_user_wait *w, const struct cl_catalog *c,
 
 /* A write to a parent may cascade to the table. One to a child locks its rows.
  */
-void
-gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
-    const struct cl_table *t)
+static void
+add_writers(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t, enum gw_rule rule)
 {
-	enum gw_rule rule =
-	    w->spares_locks ? GW_RULE_CONSTRAINS : GW_RULE_ALTERS;
 	struct origins o = origins_of(w->arena, c, t);
 	const struct cl_foreign *f;
 
 	add_parents(&o, true);
-	if (!w->spares_locks || !gw_has_level(w->stmt, CL_FEATURE_LOCK_RULES))
+	if (rule == GW_RULE_ALTERS ||
+	    !gw_has_level(w->stmt, CL_FEATURE_LOCK_RULES))
 		for (size_t at = 0; (f = cl_foreign_to_rows(c, t->id, &at));)
 			add_origin(&o, cl_catalog_table(c, f->table));
 	gw_users_add(w, cl_table_oid(t), rule, GW_WRITERS);
 	add_ancestors_and_end(&o, w, rule, GW_WRITERS_NEARBY);
+}
+
+void
+gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t)
+{
+	add_writers(w, c, t, GW_RULE_ALTERS);
+}
+
+void
+gw_affected_changers(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t)
+{
+	add_writers(w, c, t, GW_RULE_CONSTRAINS);
 }
 
 void

@@ -9,6 +9,9 @@
  */
 void gw_affected_writers(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *t);
+/* The same, but without the transactions that only lock its rows. */
+void gw_affected_changers(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_table *t);
 /* Adds the writers of a table that cannot go on when its foreign key's other
  * table is replaced. `replaced_child` is that table, or NULL if it is the
  * parent. */

@@ -9,6 +9,7 @@
 #include "gateway/schema/affected.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/partners.h"
+#include "gateway/schema/rebind.h"
 #include "gateway/worker/worker.h"
 #include "sql/partition/tree.h"
 
@@ -232,18 +233,14 @@ only_adds_indexes(const struct gw_change *ch, const struct gw_claims *claims)
 	return any;
 }
 
-/* Returns whether the change lets other transactions lock rows in the tables
- * that it begins to hold. Those may then wait for the hold in order to write,
- * so later changes leave it lockable if they can. */
+/* Whether other transactions may lock rows in all of the change's tables. */
 static bool
-mark_lockable(const struct gw_change *ch, struct gw_claims *claims)
+spares_all_locks(const struct gw_change *ch, const struct gw_claims *claims)
 {
 	enum gw_ddl_manner manner = manner_of(ch->stmt);
 	bool spares =
-	    (manner == GW_DDL_SHARED || (manner == GW_DDL_CONCURRENT &&
-					    only_adds_indexes(ch, claims))) &&
-	    gw_pending_awaits_users(ch->stmt) &&
-	    !gw_pending_wait_limit(ch->stmt);
+	    manner == GW_DDL_SHARED ||
+	    (manner == GW_DDL_CONCURRENT && only_adds_indexes(ch, claims));
 
 	for (uint32_t i = 0; spares && i < claims->n; i++) {
 		const struct cl_object *o = claims->items[i].after;
@@ -252,18 +249,35 @@ mark_lockable(const struct gw_change *ch, struct gw_claims *claims)
 			 (is_created(ch, o) && !o->unnamed) ||
 			 keeps_row_locks(ch, claims, o);
 	}
-	for (uint32_t i = 0; i < claims->n; i++) {
-		const struct cl_object *o = claims->items[i].after;
-
-		if (o->kind == CL_TABLE && !is_created(ch, o) &&
-		    !is_held_against_locks(ch, o->id))
-			claims->items[i].lockable =
-			    spares || (is_held(ch, o->id) &&
-					  (claims->items[i].passive ||
-					      mutate("hold_stays_lockable") ||
-					      keeps_row_locks(ch, claims, o)));
-	}
 	return spares;
+}
+
+/* Transactions that have locked rows beside a hold may then wait for it in
+ * order to write, so later changes leave it lockable if they can. */
+static void
+mark_lockable(const struct gw_change *ch, struct gw_claims *claims)
+{
+	bool may = gw_pending_awaits_users(ch->stmt) &&
+		   !gw_pending_wait_limit(ch->stmt);
+	bool all = may && spares_all_locks(ch, claims);
+
+	for (struct gw_claim *c = claims->items; c < claims->items + claims->n;
+	     c++) {
+		const struct cl_object *o = c->after;
+
+		if (o->kind != CL_TABLE || is_created(ch, o))
+			continue;
+		c->spared =
+		    all || (may && c->referenced &&
+			       manner_of(ch->stmt) != GW_DDL_CONCURRENT &&
+			       keeps_row_locks(ch, claims, o));
+		c->lockable =
+		    !is_held_against_locks(ch, o->id) &&
+		    (c->spared ||
+			(is_held(ch, o->id) &&
+			    (c->passive || mutate("hold_stays_lockable") ||
+				keeps_row_locks(ch, claims, o))));
+	}
 }
 
 /* The readers of a table that the transaction holds already are left to COMMIT,
@@ -329,7 +343,9 @@ exclude_users(
 
 	for (uint32_t i = 0; i < w->n_tables; i++) {
 		if (!is_held_against_locks(ch, w->tables[i]->id))
-			gw_affected_writers(w, ch->stored, w->tables[i]);
+			(w->spared[i] ? gw_affected_changers
+				      : gw_affected_writers)(
+			    w, ch->stored, w->tables[i]);
 		/* Users may have passed the transaction's LOCK TABLE, and wait
 		 * for it now. The lock of REFRESH stops no user. */
 		if (!w->tables[i]->query &&
@@ -348,6 +364,8 @@ exclude_users(
 		w->overtakes = GW_STAKE_FAILURE;
 	}
 	e = gw_users_exclude(w, gate);
+	if (err_is(e, ERRCODE_DEADLOCK_DETECTED))
+		gw_rebind_give_way(s, w);
 	s->pending->out_of_patience = !e && w->n && !*gate;
 	return e ? err_copy(ch->arena, e) : NULL;
 }
@@ -402,9 +420,10 @@ lock_among_users(struct gw_change *ch, const struct gw_claims *claims,
 	TRY(exclude_users(ch, w, gate));
 	/* This finds nothing to do, unless a table was held already, or has got
 	 * a new id behind the gate. */
-	for (uint32_t i = 0; !w->spares_locks && i < w->n_tables; i++)
-		TRY(gw_table_lock_for_ddl(
-		    s, ch->arena, w->tables[i], WORLD_FOREVER));
+	for (uint32_t i = 0; i < w->n_tables; i++)
+		if (!w->spared[i])
+			TRY(gw_table_lock_for_ddl(
+			    s, ch->arena, w->tables[i], WORLD_FOREVER));
 	gw_gate_keep(&p->lasting_gate, &later);
 	return NULL;
 }
@@ -454,14 +473,19 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 	enum gw_ddl_manner manner = manner_of(s);
 	const struct cl_table **busy =
 	    NEW_N(ch->own, const struct cl_table *, claims->n + 1);
-	struct gw_user_wait w = {.stmt = s, .arena = ch->own, .tables = busy};
+	bool *spared = NEW_N(ch->own, bool, claims->n + 1);
+	struct gw_user_wait w = {.stmt = s,
+	    .arena = ch->own,
+	    .tables = busy,
+	    .mode = mode_of(ch, claims, staged, false),
+	    .spared = spared,
+	    .spared_mode = mode_of(ch, claims, staged, true)};
 	bool offline = staged && (!ch->online || gw_pending_in_block(s)),
 	     hidden;
 
 	mark_passive(ch, claims);
 	gw_partners_mark(ch, claims, offline && may_spare_partners(ch));
-	w.spares_locks = mark_lockable(ch, claims);
-	w.mode = mode_of(ch, claims, staged, w.spares_locks);
+	mark_lockable(ch, claims);
 	if (!s->pending || ch->apart)
 		return NULL;
 	hidden = staged && !gw_pending_exposes(ch, claims);
@@ -472,20 +496,22 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 		bool loses_field =
 		    c->passive && drops_stored_field(t, c->after);
 		bool stays_lockable = c->lockable && is_held(ch, c->after->id);
+		enum cl_table_mode mode = c->spared ? w.spared_mode : w.mode;
 
 		if (!stops_writers(ch, claims, c,
 			c->passive ? offline || loses_field : hidden) ||
 		    !gw_rowlocks_of(s) ||
 		    (stays_lockable &&
 			(s->alone ||
-			    gw_rowlocks_has_table(s->locks, t->id, w.mode))))
+			    gw_rowlocks_has_table(s->locks, t->id, mode))))
 			continue;
 		if (!own->of) {
 			own->of = s->locks;
 			own->savepoint = gw_rowlocks_savepoint(own->of);
 		}
+		spared[w.n_tables] = c->spared;
 		if (!c->passive && stays_lockable)
-			TRY(gw_table_lock_at_manager(s, ch->arena, t, w.mode));
+			TRY(gw_table_lock_at_manager(s, ch->arena, t, mode));
 		else if (!c->passive)
 			busy[w.n_tables++] = t;
 		else if (loses_field)

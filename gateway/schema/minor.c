@@ -115,7 +115,8 @@ is_bystander(const struct gw_change *ch, const struct gw_claim *c,
     const struct cl_object *was)
 {
 	return was->kind == CL_TABLE &&
-	       (c->partner || ch->stmt->pending->manner == GW_DDL_SHARED) &&
+	       (c->partner || c->referenced ||
+		   ch->stmt->pending->manner == GW_DDL_SHARED) &&
 	       gw_same_object(ch->own, essentials(ch->own, was, true),
 		   essentials(ch->own, c->after, true));
 }

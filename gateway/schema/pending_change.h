@@ -12,6 +12,9 @@ struct gw_claim {
 	bool passive; /* a table whose writers the change does not concern */
 	bool minor, local; /* minor.h */
 	bool lockable;     /* as in struct cl_hold */
+	/* A foreign key begins to reference it, and nothing else changes it. */
+	bool referenced;
+	bool spared; /* the change does not wait for its row locks */
 	/* It is claimed only because a foreign key links it to a changed table
 	 * (partners.h). */
 	bool partner;

@@ -168,6 +168,42 @@ claim_below_renamed(struct gw_change *ch, struct gw_claims *all,
 		claim_table(ch, all, seen, tree[n]->id);
 }
 
+/* A new foreign key, or one that a partition inherits or keeps as its own. */
+static bool
+begins_reference(const struct gw_change *ch, const struct cl_object *o)
+{
+	const struct cl_object *was;
+
+	if (o->kind != CL_FOREIGN || o->deleted)
+		return false;
+	was = cl_find(ch->base, CL_FOREIGN, o->id);
+	return !was ||
+	       was->u.foreign.inherited_from != o->u.foreign.inherited_from;
+}
+
+static void
+mark_referenced(struct gw_change *ch, struct gw_claims *all,
+    const struct map *seen, const struct cl_foreign *f)
+{
+	const struct cl_table *t = cl_catalog_table(ch->base, f->parent),
+			      **tree;
+	uint32_t n = 0;
+
+	if (!t || f->parent == f->table)
+		return;
+	for (tree = cl_descendants(ch->own, ch->base, t, &n); n--;) {
+		uintptr_t at = (uintptr_t)map_get(seen, MAP_KEY(&tree[n]->id));
+		struct cl_object is;
+
+		if (!at || all->items[at - 1].after->deleted)
+			continue;
+		is = *all->items[at - 1].after;
+		is.u.table.version = tree[n]->version;
+		all->items[at - 1].referenced = gw_same_object(
+		    ch->own, cl_find(ch->base, CL_TABLE, is.id), &is);
+	}
+}
+
 struct gw_claims
 gw_claims_of(struct gw_change *ch)
 {
@@ -203,6 +239,11 @@ gw_claims_of(struct gw_change *ch)
 	}
 	claim_children_of_rewritten(ch, &all, seen, false);
 	claim_partners(ch, &all, seen, direct);
+	for (uint32_t i = 0; i < direct; i++)
+		if (gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES) &&
+		    begins_reference(ch, all.items[i].after))
+			mark_referenced(
+			    ch, &all, seen, &all.items[i].after->u.foreign);
 	gw_claims_mark_minor(ch, &all);
 	return all;
 }

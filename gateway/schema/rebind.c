@@ -4,6 +4,7 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending_change.h"
+#include "gateway/schema/users.h"
 #include "gateway/worker/worker.h"
 
 /* A temporary table can be created without the catalog leader. */
@@ -124,6 +125,30 @@ struct err *
 gw_rebind_failed(struct gw_change *ch, struct err *e)
 {
 	return can_restart(ch) && !has_taken_step(ch->stmt) ? restart(ch) : e;
+}
+
+void
+gw_rebind_give_way(const struct gw_stmt *s, const struct gw_user_wait *w)
+{
+	const struct gw_pending *p = s->pending;
+	struct gw_rebind *r = p->rebind;
+
+	if (!r || r->stmt != s || *r->spent || !r->undoable || p->moved ||
+	    p->announced || p->block || !p->n_undo || !w->n)
+		return;
+	r->wanted = true;
+	r->first = NEW(r->arena, struct gw_user_wait);
+	*r->first = (struct gw_user_wait){.stmt = w->stmt,
+	    .arena = r->arena,
+	    .relations =
+		arena_dup(r->arena, w->relations, w->n * sizeof *w->relations),
+	    .n = w->n};
+}
+
+struct err *
+gw_rebind_await_users(const struct gw_rebind *r)
+{
+	return r->first ? gw_users_await(r->first) : NULL;
 }
 
 struct err *

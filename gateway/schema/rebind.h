@@ -11,14 +11,17 @@
 
 struct gw_change;
 struct gw_claims;
+struct gw_user_wait;
 
 /* One attempt of the statement. */
 struct gw_rebind {
 	const struct gw_stmt *stmt;
-	const bool *spent; /* it has had an effect outside the catalog */
-	bool undoable;     /* its steps so far have only stored holds */
-	bool only_helped;  /* it has changed the catalog only for a blocker */
-	bool wanted;       /* out: its error asks for a restart */
+	const bool *spent;   /* it has had an effect outside the catalog */
+	bool undoable;       /* its steps so far have only stored holds */
+	bool only_helped;    /* it has changed the catalog only for a blocker */
+	struct arena *arena; /* outlasts the attempt */
+	bool wanted;         /* out: its error asks for a restart */
+	struct gw_user_wait *first; /* out: gw_rebind_give_way */
 };
 
 /* Makes `r`, or NULL, the session's innermost attempt. Returns the previous
@@ -43,6 +46,13 @@ bool gw_rebind_left_unheld(struct gw_stmt *s, struct arena *a, uint32_t id);
  * statement has to restart. */
 struct err *gw_rebind_lock(struct gw_stmt *s, struct arena *a,
     const struct cl_object *o, enum cl_table_mode mode);
+/* The wait has ended in a deadlock. Outside a block, a statement that can undo
+ * its earlier steps then restarts, because the user may need only their holds.
+ */
+void gw_rebind_give_way(const struct gw_stmt *s, const struct gw_user_wait *w);
+/* Before such a restart, and after the undo: waits for those users. Fails if
+ * the deadlock persists. */
+struct err *gw_rebind_await_users(const struct gw_rebind *r);
 /* For a change that was valid before a wait, and now fails with `e`. Returns
  * that, or the error that restarts the statement. */
 struct err *gw_rebind_failed(struct gw_change *ch, struct err *e);

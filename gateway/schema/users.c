@@ -707,6 +707,18 @@ close_gate(
 	return run_round(w, &g->letter, now_us(w) + pause_us, drained);
 }
 
+static bool
+is_spared(const struct gw_user_wait *x, uint32_t i)
+{
+	return x->spared && x->spared[i];
+}
+
+static enum cl_table_mode
+mode_of(const struct gw_user_wait *x, uint32_t i)
+{
+	return is_spared(x, i) ? x->spared_mode : x->mode;
+}
+
 /* Sets the barriers behind a drained gate, or else opens it. */
 static struct err *
 end_attempt(struct waiting *w, struct err *e, bool drained, uint64_t pause_us,
@@ -714,8 +726,9 @@ end_attempt(struct waiting *w, struct err *e, bool drained, uint64_t pause_us,
 {
 	const struct gw_user_wait *x = w->what;
 
-	for (uint32_t i = 0;
-	     !e && drained && !x->spares_locks && i < x->n_tables; i++) {
+	for (uint32_t i = 0; !e && drained && i < x->n_tables; i++) {
+		if (is_spared(x, i))
+			continue;
 		e = gw_table_try_barriers(
 		    w->stmt, x->arena, x->tables[i], pause_us, &drained);
 		*busy = drained ? 0 : x->tables[i]->id;
@@ -740,7 +753,7 @@ try_pause(
 
 	for (uint32_t i = 0; i < x->n_tables; i++)
 		TRY(gw_table_lock_at_manager(
-		    w->stmt, x->arena, x->tables[i], x->mode));
+		    w->stmt, x->arena, x->tables[i], mode_of(x, i)));
 	/* A witness may be far away, so writers pause only after it. */
 	for (struct waiting *at = w->next; at && !e && drained; at = at->next)
 		if (!at->silent)
@@ -761,7 +774,7 @@ try_at_once(struct waiting w, struct gw_gate **out, uint32_t *busy)
 
 	for (uint32_t i = 0; i < x->n_tables; i++) {
 		TRY(gw_table_try_at_manager(
-		    w.stmt, x->arena, x->tables[i], x->mode, &drained));
+		    w.stmt, x->arena, x->tables[i], mode_of(x, i), &drained));
 		if (!drained)
 			return NULL;
 	}

@@ -24,8 +24,10 @@ struct gw_user_wait {
 	const struct cl_table *const *tables;
 	uint32_t n_tables;
 	enum cl_table_mode mode;
-	bool
-	    spares_locks; /* they get no barriers, which row locks would meet */
+	/* NULL, or by table: it gets no barriers, which row locks would meet,
+	 * and a lock of `spared_mode`. */
+	const bool *spared;
+	enum cl_table_mode spared_mode;
 	bool counts_searches; /* as users_get.searches */
 	uint64_t until_us; /* then the wait ends in spite of users; 0: never */
 };

@@ -301,6 +301,7 @@ try_utility(struct gw_session *s, struct gw_portal *p)
 		const struct gw_txn_mark mark = gw_txn_mark(s);
 		struct gw_rebind r = {.stmt = &p->stmt,
 		    .spent = &p->spent,
+		    .arena = p->arena,
 		    .undoable = p->st->stmt->kind == SQL_STMT_ALTER_TABLE ||
 				p->st->stmt->kind == SQL_STMT_CREATE_TABLE};
 		struct gw_rebind *outer = gw_rebind_enter(s->pending, &r);
@@ -312,6 +313,7 @@ try_utility(struct gw_session *s, struct gw_portal *p)
 		/* Each such restart follows another session's change. */
 		TRY(r.wanted ? gw_restart_rebind(p, &mark, e)
 			     : gw_restart_utility(p, e, tries++));
+		TRY(gw_rebind_await_users(&r));
 		TRY(renew_plan(s, p));
 		set_env(s, p);
 	}

@@ -398,6 +398,9 @@ gw_restart_rebind(
 		gw_txn_cut(s, mark);
 		if (!gw_pending_in_block(&p->stmt))
 			gw_pending_abort(s->pending);
+		/* Other sessions wait for the lock on the outcome row. */
+		if (p->stmt.alone && s->ops.locks)
+			release_rows(&p->stmt, 0);
 	}
 	p->stmt.stale = p->stmt.remains = false;
 	gw_portal_drop_inner(p);

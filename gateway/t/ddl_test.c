@@ -4,6 +4,8 @@
 #include "cluster/publication.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/replication/slot.h"
+#include "gateway/schema/pending.h"
+#include "gateway/schema/rebind.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
 
@@ -939,7 +941,38 @@ a_slot_is_invalidated_only_at_its_stored_position(void)
 	bench_run(2, NULL, overtaken_reader_body);
 }
 
+static struct err *
+decide_unchecked(struct gw_change *ch, void *tries)
+{
+	ch->unchecked = true;
+	++*(unsigned *)tries;
+	return NULL;
+}
+
+static void
+unchecked_body(struct bench *b)
+{
+	struct gw_rebind r = {.stmt = &b->stmt, .spent = &(bool){false}};
+	unsigned tries = 0;
+
+	bench_stmt(b, 3000000);
+	b->stmt.pending = gw_pending_new(b->worker, b->arena, &b->ops);
+	b->stmt.view = gw_pending_view(b->stmt.pending);
+	(void)gw_rebind_enter(b->stmt.pending, &r);
+	schema_of_others(b, STR("theirs"));
+	CHECK(!gw_change_run(&b->stmt, b->arena, decide_unchecked, &tries));
+	CHECK(tries == 2 && !r.wanted);
+}
+
+static void
+an_unchecked_change_survives_a_lost_race(void)
+{
+	bench_run(1, NULL, unchecked_body);
+}
+
 CU_MAIN("ddl",
+    {"an_unchecked_change_survives_a_lost_race",
+	an_unchecked_change_survives_a_lost_race},
     {"a_slot_is_invalidated_only_at_its_stored_position",
 	a_slot_is_invalidated_only_at_its_stored_position},
     {"a_table_is_made_with_its_unique_constraints",

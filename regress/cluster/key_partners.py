@@ -242,6 +242,22 @@ def vacuum_full_skips_a_table_whose_partner_needs_its_rows():
                user.run("commit")), (None, skips, None), use)
 
 
+@claim
+def a_rewrite_starts_again_for_a_writer_that_changes_the_table():
+    owner, writer = fresh(), Session("begin; update other set v = 7")
+    rewritten = owner.blocked(PARENT_REWRITE, by=writer)
+    equal((writer.run("alter table other add w int default 8; commit"),
+           rewritten.result(), owner.run("select distinct v, w from other")),
+          (None, None, [(7, 8)]))
+    writer.cur.execute("begin; update other set v = 1")
+    owner.cur.execute("select pg_advisory_lock(1)")
+    rewritten = owner.blocked("alter table other alter v type int", by=writer)
+    locked = writer.blocked("select pg_advisory_xact_lock(1)", by=owner)
+    equal(rewritten.result(), "40P01")
+    owner.cur.execute("select pg_advisory_unlock(1)")
+    equal((locked.result(), writer.run("commit")), ([("",)], None))
+
+
 os.environ["SKAIDB_INSERT_BATCH"] = "256kB"
 cluster = Cluster(nodes=1, gateways=2)
 sessions = Sessions(cluster)

@@ -96,6 +96,8 @@ PASSING = (
     ("lock t in share mode", "create unique index on t (n)"),
     ("lock t in row share mode", "alter table t add foreign key (n) references t"),
     ("select from t for update", "create table r (id int references t)"),
+    ("select from u for update", "alter table twig detach partition bud"),
+    ("select from t for update", "alter table u add k int references t"),
     ("lock only tree in access share mode", "truncate leaf"),
     ("update tree set n = 3", "alter table tree alter n set statistics 20"),
     ("alter table tree disable trigger user", "truncate leaf"),

@@ -227,6 +227,36 @@ gw_rebind_lock(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
 		   : NULL;
 }
 
+/* A hold keeps new dependents away unless it is minor. Children change without
+ * the statement's noticing, since it looks them up in later steps. */
+static bool
+has_new_dependent(const struct gw_change *ch, const struct gw_claim *claim)
+{
+	const struct cl_object *on =
+	    cl_find(ch->base, claim->after->kind, claim->after->id);
+	struct gw_dependencies all;
+	struct cl_hold h;
+
+	if (!on || !claim->changed || claim->minor ||
+	    (on->kind != CL_TABLE && on->kind != CL_TYPE) ||
+	    (cl_hold_read(ch->own, cl_find(ch->stored, CL_HOLD, on->id), &h) &&
+		!h.minor))
+		return false;
+	all = gw_dependents(ch->own, ch->base, on);
+	for (uint32_t i = 0; i < all.n; i++) {
+		const struct gw_dependency *d = &all.items[i];
+		const struct cl_object *now = d->object, *then;
+
+		if (is_own(ch, now->id) ||
+		    (now->kind == CL_TABLE && !d->type && !d->in_sql))
+			continue;
+		then = cl_find(ch->stmt->catalog, now->kind, now->id);
+		if (!then || is_redefined(then, now))
+			return true;
+	}
+	return false;
+}
+
 /* DROP and TRUNCATE rely only on names. Later steps of a statement read the
  * definitions again, and keep their work if only a needed object is renamed. */
 struct err *
@@ -244,6 +274,8 @@ gw_rebind_check(struct gw_change *ch, const struct gw_claims *claims)
 		compare(&c, cl_find(s->catalog, o->kind, o->id));
 		if (!c.only_names)
 			cl_each_need(o, compare_need, &c);
+		if (!c.only_names || s->pending->rebind->undoable)
+			c.differs |= has_new_dependent(ch, &claims->items[i]);
 	}
 	return c.differs ? restart(ch) : NULL;
 }

@@ -1,7 +1,8 @@
 /* A utility statement binds its names and expressions before its change is
  * decided, perhaps before a long wait. If another session has changed those
- * objects since, the statement restarts, provided that it has done nothing yet.
- * If a name has changed, it may also undo its first steps for that. */
+ * objects or their dependents since, the statement restarts, provided that it
+ * has done nothing yet. If a name has changed, it may also undo its first steps
+ * for that. */
 #ifndef GATEWAY_SCHEMA_REBIND_H
 #define GATEWAY_SCHEMA_REBIND_H
 

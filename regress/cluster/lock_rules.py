@@ -240,6 +240,18 @@ def run_pairs(first, second):
            if waits_for_block(first, second, held, wanted)], [])
 
 
+def run_new_dependents(first, second):
+    """A change that has waited obeys the dependents that have come meanwhile."""
+    for table, change in ("u", "u"), ("leaf", "tree"):
+        for made in (f"create view w as select n from {table}",
+                     f"create function f() returns int return (select n from {table})",
+                     f"create table w (r {table})"):
+            first.execute(PAIR_SCHEMA)
+            first.execute(f"begin; table {table};" + made)
+            done = start(second, f"alter table {change} alter n type text", first)
+            equal((answer(first, "commit"), done.result()), ("", "ERROR 0A000"), made)
+
+
 def run_table_locks(owner, writer):
     """A writer may go on to other partitions, and lock the table that it has named."""
     for name, one, two in (("tree", 1, 2), ("tree", 2, 1), ("seen", 1, 2)):
@@ -256,6 +268,7 @@ def run_table_locks(owner, writer):
 def skaidb_orders_pairs_of_transactions():
     with Cluster(nodes=1, gateways=2) as cluster:
         run_pairs(cluster.connect(0).cursor(), cluster.connect(1).cursor())
+        run_new_dependents(cluster.connect(0).cursor(), cluster.connect(1).cursor())
         run_table_locks(cluster.connect(0).cursor(), cluster.connect(1).cursor())
 
 
@@ -263,6 +276,7 @@ def skaidb_orders_pairs_of_transactions():
 def postgresql_orders_those_pairs_alike():
     with Postgres("fsync = off") as server:
         run_pairs(server.connect().cursor(), server.connect().cursor())
+        run_new_dependents(server.connect().cursor(), server.connect().cursor())
         run_table_locks(server.connect().cursor(), server.connect().cursor())
 
 

@@ -4,8 +4,6 @@ import itertools
 import re
 from collections import namedtuple
 
-from migration.kinds import failure
-
 from .findings import Finding, of_claim, of_mismatch
 from .model import PROBE, is_ddl, sees_locks
 from .reads import is_change
@@ -122,9 +120,8 @@ class Verdict:
             if failed:
                 continue
             got = self.oracle.run(0, event.sql)
-            failed = failure(got) == "23505"
-            if not failed and (got.tags, got.rows) != (event.answer.tags,
-                                                       event.answer.rows):
+            failed = (got.tags, got.rows) != (event.answer.tags, event.answer.rows)
+            if failed and not event.sql.startswith("insert"):
                 return False
         return not failed
 

@@ -19,6 +19,7 @@
 #include "expr/null_on_error.h"
 #include "expr/property.h"
 #include "expr/pushdown/sandboxed.h"
+#include "expr/quantifier.h"
 #include "expr/scalar/oid.h"
 
 #define STACK_LOCAL 1024 /* about ten frames */
@@ -279,15 +280,11 @@ tests_directly(const struct expr *e, const struct val *args)
 {
 	const struct expr *test = e->args[2];
 
-	if (test->node != EX_CALL || test->n_args != 2 || test->u.func->set ||
-	    test->u.func->wants_call)
-		return false;
-	for (uint32_t i = 0; i < 2; i++)
-		if (test->args[i]->node != EX_BOUND ||
-		    test->args[i]->u.col != i ||
-		    test->args[i]->type != args[i].type)
-			return false;
-	return true;
+	return test->node == EX_CALL && test->n_args == 2 &&
+	       !test->u.func->set && !test->u.func->wants_call &&
+	       ex_are_quantified(test->args[0], test->args[1]) &&
+	       test->args[0]->type == args[0].type &&
+	       test->args[1]->type == args[1].type;
 }
 
 /* Notes the result of one test; true if it settles the answer. */

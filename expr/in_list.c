@@ -7,6 +7,7 @@
 #include "expr/array/item.h"
 #include "expr/expr_int.h"
 #include "expr/op.h"
+#include "expr/quantifier.h"
 
 /* A list with fewer items is scanned. */
 #define SORTED_MIN 9
@@ -170,12 +171,6 @@ is_operator(const struct ex_func *f, const char *name)
 	return op && strcmp(op->name, name) == 0;
 }
 
-static bool
-is_bound(const struct expr *e, uint32_t i)
-{
-	return e->node == EX_BOUND && e->u.col == i;
-}
-
 /* The largest value of an integer type; 0 for other types. */
 static int64_t
 int_max(uint32_t type)
@@ -195,7 +190,7 @@ tests_equality(const struct expr *e)
 		 right = ex_type_elem(e->args[1]->type);
 
 	return test->node == EX_CALL && test->n_args == 2 &&
-	       is_bound(test->args[0], 0) && is_bound(test->args[1], 1) &&
+	       ex_are_quantified(test->args[0], test->args[1]) &&
 	       (left == right || (int_max(left) && int_max(right))) &&
 	       ex_has_order(left) && !ex_type_is_record(left) &&
 	       is_operator(test->u.func, e->node == EX_ANY_OF ? "=" : "<>");

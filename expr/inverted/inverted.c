@@ -14,6 +14,7 @@
 #include "expr/inverted/opclass.h"
 #include "expr/inverted/request.h"
 #include "expr/op.h"
+#include "expr/quantifier.h"
 #include "expr/search/search.h"
 #include "expr/text/collation.h"
 
@@ -392,13 +393,10 @@ query_of_any(const struct indexed *x, const struct expr *e)
 	struct val v;
 
 	if (test.node != EX_CALL || test.n_args < 2 || test.n_args > 3 ||
-	    pair[1]->node != EX_CONST || pair[1]->u.con.null ||
-	    ex_type(pair[1]->type)->tag != CL_TAG_ARRAY)
+	    !ex_is_constant_array(pair[1]) ||
+	    !ex_are_quantified(
+		as_stored(test.args[0]), as_stored(test.args[1])))
 		return any;
-	for (uint32_t i = 0; i < 2; i++)
-		if (as_stored(test.args[i])->node != EX_BOUND ||
-		    as_stored(test.args[i])->u.col != i)
-			return any;
 	array = ex_array_open(pair[1]->u.con);
 	if (array.n > LIST_MAX)
 		return any;

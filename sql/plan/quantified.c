@@ -3,6 +3,7 @@
 #include "expr/array/array.h"
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/keymap.h"
+#include "expr/quantifier.h"
 #include "expr/scalar/integer.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
@@ -71,15 +72,11 @@ sql_quantified_array(struct arena *a, struct expr *e)
 	struct ex_array array;
 	struct val v;
 
-	if (values->node != EX_CONST || values->position < 0 ||
-	    values->u.con.null || ex_type(values->type)->tag != CL_TAG_ARRAY ||
+	if (!ex_is_constant_array(values) || values->position < 0 ||
 	    !sql_quantified_begin(&c, test, e->node == EX_ALL_OF) ||
+	    !ex_are_quantified(test->args[0], test->args[1]) ||
 	    sql_expr_volatile(e) || sql_has_subquery(e))
 		return e;
-	for (uint32_t i = 0; i < 2; i++)
-		if (test->args[i]->node != EX_BOUND ||
-		    test->args[i]->u.col != i)
-			return e;
 	array = ex_array_open(values->u.con);
 	while (ex_array_next(&array, &v))
 		sql_quantified_add(&c, v);

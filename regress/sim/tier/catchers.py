@@ -71,6 +71,8 @@ def exists(catcher: str, scenario_code: str) -> bool:
             return (TOP / f"regress/sql/scripts/{script}.sql").exists()
         case ["schedules", seeds]:
             return bool(re.fullmatch(r"\d+-\d+", seeds))
+        case ["costs", "sample"]:
+            return True
         case ["cluster", program, claim]:
             path = TOP / f"regress/cluster/{program}.py"
             return path.exists() and f"\ndef {claim}(" in path.read_text()

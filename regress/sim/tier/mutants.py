@@ -9,6 +9,7 @@ from runs import TOP, Result, Simulator, Tier, build, command_line, execute
 # A mutant can make a run hang. No scenario needs a third of this processor time.
 CPU_SECONDS = 60
 SCHEDULES = "regress/sql/random/run --schedules --shrink 0 --jobs 2".split()
+COSTS = "regress/sql/random/run --costs".split()
 
 
 def run_mutated(sim: Simulator, mutant: Mutant, seed: str) -> Result:
@@ -53,7 +54,8 @@ def run_directed(directory: Path, catcher: str, mutant: str | None) -> Result:
         path = directory / names[0]
         return execute([path], command_line(str(path), MUTATE=mutant), mutant,
                        cwd=directory)
-    argv = SCHEDULES + names if kind == "schedules" else [f"regress/{kind}/run", *names]
+    argv = {"schedules": SCHEDULES + names, "costs": COSTS}.get(
+        kind, [f"regress/{kind}/run", *names])
     repeat = command_line(" ".join(argv), VARIANT="mutations", MUTATE=mutant)
     return execute(["env", "SKAIDB_VARIANT=mutations", *argv], repeat, mutant, cwd=TOP)
 

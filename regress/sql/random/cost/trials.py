@@ -1,132 +1,40 @@
-"""Makes a trial from a seed: one statement at two sizes that differ tenfold."""
+"""Makes a trial from a seed: one statement at two sizes."""
 import random
 from collections import namedtuple
-from datetime import date, datetime, timedelta
 
-from .tables import OWN, ROWS, insert
+from . import applications, limits, tables
+from .conditions import LISTS, condition
+from .forms import FORMS, UNORDERED_FORMS, in_routine
+from .tables import OWN, ROWS
 
-# `before` runs first, and does not count.
+# `before` runs first, and does not count. Runs with the same one share it.
 Run = namedtuple("Run", "schema before sql")
-# `growth` is the factor by which the work has to grow.
-Trial = namedtuple("Trial", "kind growth settings small large")
+# `growth` is the factor by which the work has to grow. `iterates` says that a request
+# for each row is no fault.
+Trial = namedtuple("Trial", "kind growth iterates small large")
 
 
-def listed(template, numbers, between=", "):
-    return between.join(template(g) for g in numbers)
+class Dice(random.Random):
+    """Records its choices as the trial's kind, and takes the wanted ones first."""
+
+    def __init__(self, seed, wanted):
+        super().__init__(seed)
+        self.wanted, self.kind = wanted, []
+
+    def pick_item(self, choices, **weights):
+        names = sorted(choices)
+        name = self.choices(names, [weights.get(n, 1) for n in names])[0]
+        if len(self.kind) < len(self.wanted):
+            name = self.wanted[len(self.kind)]
+        self.kind.append(name)
+        return name, choices[name]
+
+    def pick(self, choices, **weights):
+        return self.pick_item(choices, **weights)[1]
 
 
-def day(g):
-    return date(2000, 1, 1) + timedelta(g)
-
-
-def instant(g):
-    return f"timestamptz '{datetime(2026, 3, 1) + timedelta(minutes=30 * g)}+01'"
-
-
-def pair(g):
-    return f"({g // 3}, {g % 3})"
-
-
-def array(numbers, kind, value=str):
-    return f"'{{{listed(value, numbers)}}}'::{kind}[]"
-
-
-# Each selects the rows with these numbers.
-LISTS = {
-    "key in": lambda gs: f"id in ({listed(str, gs)})",
-    "key or": lambda gs: listed("id = {}".format, gs, " or "),
-    "key any": lambda gs: f"id = any ({array(gs, 'int')})",
-    "key any bigint": lambda gs: f"id = any ({array(gs, 'bigint')})",
-    "key values": lambda gs: f"id in (values {listed('({})'.format, gs)})",
-    "key unnest": lambda gs: f"id in (select unnest({array(gs, 'int')}))",
-    "key ranges": lambda gs: listed("id between {0} and {0}".format, gs, " or "),
-    "pairs in": lambda gs: f"(cart, n) in ({listed(pair, gs)})",
-    "pairs or": lambda gs: listed(
-        lambda g: f"cart = {g // 3} and n = {g % 3}", gs, " or "),
-    "pairs values": lambda gs: f"(cart, n) in (values {listed(pair, gs)})",
-    "unique": lambda gs: f"code = any ({array(gs, 'text', 'c{}'.format)})",
-    "bigint": lambda gs: f"big in ({listed(lambda g: str(g * 1000003), gs)})",
-    "numeric any int": lambda gs: f"price = any ({array(gs, 'int')})",
-    "float any real": lambda gs: f"ratio = any ({array(gs, 'real')})",
-    "varchar": lambda gs: f"name = any ({array(gs, 'text', 'Name{}'.format)})",
-    "expression": lambda gs: "lower(name) in (%s)" % listed("'name{}'".format, gs),
-    "hash": lambda gs: "uid in (%s)" % listed("md5('{}')::uuid".format, gs),
-    "partial": lambda gs: f"amount >= 0 and owner in ({listed(str, gs)})",
-    "instants": lambda gs: f"at in ({listed(instant, gs)})",
-    "zoned any date": lambda gs: "zoned = any (%s)" % array(
-        gs, "date", lambda g: str(day(g))),
-    "date any timestamp": lambda gs: "day = any (%s)" % array(
-        gs, "timestamp", lambda g: str(day(g))),
-    "two indexes": lambda gs: "price = any (%s) or ratio = any (%s)" % (
-        array(gs, "numeric"), array(gs[1:], "float8")),
-    "overlap": lambda gs: f"tags && {array(gs, 'int')}",
-    "overlap and": lambda gs: f"tags && {array(gs, 'int')} and tags @> '{{-1}}'",
-    "overlap or": lambda gs: f"tags && {array(gs, 'int')} or price = {gs[0]}",
-    "any key": lambda gs: f"doc ?| {array(gs, 'text', 'k{}'.format)}",
-    "contains any": lambda gs: "doc @> any (array[%s]::jsonb[])" % listed(
-        "'{{\"k\": {}}}'".format, gs),
-}
-
-# Each selects a few rows from this number on.
-CONDITIONS = {
-    **{name: lambda g, f=f: f([g, g + 2, g + 90]) for name, f in LISTS.items()},
-    "key": "id = {}".format,
-    "key range": "id >= {0} and id < {0} + 5".format,
-    "prefix": lambda g: f"cart = {g // 3}",
-    "numeric range": "price between {0} and {0} + 4.5".format,
-    "hours": lambda g: f"at >= {instant(g)} and at < {instant(g)} + '3 hours'",
-    "days": lambda g: f"day > '{day(g)}'::timestamptz and day < '{day(g + 4)}'",
-    "contains": "tags @> array[{}]".format,
-    "document": "doc @> '{{\"k\": {}}}'".format,
-    "words": lambda g: f"words @@ 'w{g} | w{g + 1}'::tsquery",
-    "range": "span && int4range({0}, {0} + 3)".format,
-    "element": "span @> {}".format,
-    "box": "spot <@ box(point({0}, 0), point({0} + 3, 9))".format,
-    "key or index": lambda g: f"id = {g} or code = 'c{g + 1}'",
-    "gin or index": lambda g: f"tags @> array[{g}] or big = {g * 1000003}",
-}
-
-BATCHES = {
-    "limit": "select id from item order by big limit 10",
-    "queue": "select id from item order by big limit 10 for update skip locked",
-    "distinct": "select distinct id from staged",
-    "group": "select id from staged group by id",
-    "union": "select id from staged union select 8",
-    "union all": "select id from staged union all select 8",
-    "offset": "select id from staged order by id offset 2",
-    "window": "select row_number() over () id from staged",
-}
-JOINS = {
-    "in": "{column} in (select id from ({batch}) b)",
-    "exists": "exists (select from ({batch}) b where b.id = item.{column})",
-    "any": "{column} = any (array(select id from ({batch}) b))",
-}
-
-
-def in_routine(declarations, body):
-    return f"do $$ declare {declarations}; begin {body} end $$"
-
-
-FORMS = {
-    "select": "select id, amount from item where {}".format,
-    "count": "select count(*) from item where {}".format,
-    "sum": "select sum(amount), max(name) from item where {}".format,
-    "group": "select n, count(*) from item where {} group by n".format,
-    "top": "select id from item where {} order by amount, id limit 2".format,
-    "lock": "select id from item where {} for update".format,
-    "update": "update item set amount = amount + 1 where {} returning id".format,
-    "delete": "delete from item where {} returning id".format,
-    "join": """select i.id, l.amount from (select * from item where {}) i
-               left join line l using (cart, n)""".format,
-    "prepared": """prepare p (int) as select id + $1 from item where {};
-                   execute p (1)""".format,
-    "cursor": "declare c cursor for select id from item where {}; fetch all c".format,
-    "routine": lambda where: in_routine(
-        "s int", f"select sum(amount) into s from item where {where};"),
-    "policy": """set local role reader;
-                 select id from item where {}""".format,
-}
-ORDERS = ["order by id", "order by id desc", "order by big", "order by cart, n", ""]
+ORDERS = {"by key": "order by id", "backwards": "order by id desc",
+          "by index": "order by big", "by pair": "order by cart, n", "unordered": ""}
 CONSUMERS = {
     "exit": lambda query: in_routine("r record; i int := 0", f"""
         for r in {query} loop i := i + 1; exit when i = 5; end loop;"""),
@@ -180,99 +88,176 @@ ROUNDS = {
     "fill": "a[i] := i;",
     "append": "a := array_append(a, i);",
 }
-EVENTS = [
-    "select amount from event where id = 77",
-    "select sum(amount) from event where id between 70 and 79",
-    "select amount from event where id = any ('{7, 77}')",
-    "select min(id) from event where id < 90",
-    "update event set amount = 0 where id = 77",
-    "delete from event where id in (7, 77)",
-    "insert into event values (77, 0, 0) on conflict (id) do update set amount = 1",
-]
+EVENTS = {
+    "key": "select amount from event where id = 77",
+    "range": "select sum(amount) from event where id between 70 and 79",
+    "any": "select amount from event where id = any ('{7, 77}')",
+    "any bigint": "select amount from event where id = any ('{7, 77}'::bigint[])",
+    "subquery": "select amount from event where id = (select max(id) from staged)",
+    "join": "select sum(amount) from staged join event using (id)",
+    "minimum": "select min(id) from event where id < 90",
+    "first": "select id from event order by id limit 3",
+    "update": "update event set amount = 0 where id = 77",
+    "move": "update event set id = 7 + (select 70) where id = 77",
+    "delete": "delete from event where id in (7, 77)",
+    "upsert": """insert into event values (77, 0, 0)
+                 on conflict (id) do update set amount = 1""",
+}
+LEDGER_CHANGES = {
+    "insert": lambda table, n: tables.insert_entries(table, 2 * OWN, n),
+    "update": "update {} set amount = 1 where id <= {}".format,
+    "delete": "delete from {} where id <= {}".format,
+}
+
+# A small table, or a long list, is worth a scan. The question is whether the planner
+# can avoid that, so it is told to.
+MUST_SEEK = "set local enable_seqscan = off;"
+WRITES = (150, 1500)
 
 
-def pick(r, choices):
-    return r.choice(sorted(choices.items()))
+def update_items(n):
+    return f"update item set amount = 1 where id <= {n}"
 
 
-def on_both_tables(sql):
-    return Run("small", "", sql), Run("large", "", sql)
+def seeking(r):
+    return r.pick({"free": "", "seeking": MUST_SEEK}, free=2)
+
+
+def on_both_sizes(layout, sql):
+    return [Run(f"{layout}_{size}", "", sql) for size in tables.SIZES]
 
 
 def first_row(r):
     """Sometimes near the hour that the clock skips in Berlin."""
-    return r.choice([r.randrange(1, ROWS - 100), r.randrange(1344, 1353)])
+    return r.pick({"any row": r.randrange(1, ROWS - 100),
+                   "clock change": r.randrange(1344, 1353)}, **{"any row": 3})
+
+
+def layout_for(r, sql):
+    return r.pick({name: name for name in tables.LAYOUTS
+                   if tables.suits(name, sql)}, plain=3, open=0.5)
 
 
 def growing_table(r):
-    (name, where), (form, sql) = pick(r, CONDITIONS), pick(r, FORMS)
-    return f"table, {name}, {form}", 1, on_both_tables(sql(where(first_row(r))))
-
-
-def growing_outer_table(r):
-    (name, batch), (join, where) = pick(r, BATCHES), pick(r, JOINS)
-    form, sql = pick(r, FORMS)
-    where = where.format(column=r.choice(["id", "price"]), batch=batch)
-    return f"table, {join} {name}, {form}", 1, on_both_tables(sql(where))
-
-
-def growing_unread_rows(r):
-    (name, consumer), order = pick(r, CONSUMERS), r.choice(ORDERS)
-    sql = consumer(f"select * from item {order}")
-    return f"table, {name}, {order or 'unordered'}", 1, on_both_tables(sql)
-
-
-def growing_list(r):
-    (name, where), (form, sql) = pick(r, LISTS), pick(r, FORMS)
-    numbers = r.sample(range(1, 10 * ROWS), 10 * r.randrange(103, 125))
-    return f"list, {name}, {form}", 10, [
-        Run("large", "", sql(where(gs))) for gs in (numbers[::10], numbers)]
+    where = condition(r, first_row(r))
+    sql = r.pick(FORMS)(where)
+    return 1, False, on_both_sizes(layout_for(r, sql), seeking(r) + sql)
 
 
 def growing_writes(r):
-    (name, where), (form, sql) = pick(r, CONDITIONS), pick(r, FORMS)
-    inserts = r.random() < 0.5
-    sql = sql(where(OWN + 7 if inserts else 7))
-    return f"writes, {name}, {form}", 1, [
-        Run("large", insert(OWN, n) if inserts else
-            f"update item set amount = 1 where id <= {n}", sql) for n in (150, 1500)]
+    inserts = r.pick({"inserts": True, "updates": False})
+    where = condition(r, OWN + 7 if inserts else 7)
+    sql = r.pick(FORMS)(where)
+    layout, sql = layout_for(r, sql), seeking(r) + sql
+    return 1, False, [
+        Run(f"{layout}_large", tables.insert(layout, OWN, n) if inserts else
+            update_items(n), sql) for n in WRITES]
+
+
+def growing_unread_rows(r):
+    sql = r.pick(CONSUMERS)(f"select * from item {r.pick(ORDERS)}")
+    return 1, False, on_both_sizes(layout_for(r, sql), seeking(r) + sql)
+
+
+def growing_list(r):
+    where, form = r.pick(LISTS), r.pick(UNORDERED_FORMS)
+    # The gateway tests the transaction's own rows, so these steps count.
+    own = r.pick({"stored": False, "own": True}, stored=9)
+    numbers = r.sample(range(1, WRITES[1] if own else 100 * ROWS),
+                       10 * r.randrange(103, 125))
+    both = [MUST_SEEK + form(where(gs)) for gs in (numbers[::10], numbers)]
+    layout = layout_for(r, both[0])
+    before = update_items(WRITES[1]) if own else ""
+    return 10, False, [Run(f"{layout}_large", before, sql) for sql in both]
 
 
 def growing_value(r):
-    name, access = pick(r, ACCESSES)
+    access = r.pick(ACCESSES)
     # The first iterations pay for what later ones reuse, as does the set-up.
-    return f"value, {name}", 1, [
-        Run("small", "", in_routine(VALUES.format(n), f"""
+    return 1, True, [
+        Run("events_small", "", in_routine(VALUES.format(n), f"""
             for i in 1..200 loop
                 if i = 100 then before := public.steps(); end if;
                 {access}
             end loop;
-            raise notice '%', public.steps() - before;""")) for n in (400, 4000)]
+            raise notice 'steps: %', public.steps() - before;""")) for n in (400, 4000)]
 
 
 def growing_loop(r):
-    name, body = pick(r, ROUNDS)
-    return f"iterations, {name}", 10, [
-        Run("small", "", in_routine(
+    body = r.pick(ROUNDS)
+    return 10, True, [
+        Run("plain_small", "", MUST_SEEK + in_routine(
             "s int; a int[]", f"for i in 1..{n} loop {body} end loop;"))
-        for n in (60, 600)]
+        for n in (40, 400)]
 
 
 def growing_partitions(r):
-    sql = r.choice(EVENTS)
-    return f"partitions, {sql}", 1, (Run("small", "", sql), Run("divided", "", sql))
+    return 1, False, on_both_sizes("events", r.pick(EVENTS))
 
 
-FAMILIES = [growing_table] * 4 + [growing_writes] * 3 + [growing_list] * 2 + [
-    growing_outer_table, growing_outer_table, growing_unread_rows, growing_value,
-    growing_value, growing_loop, growing_partitions]
+def growing_application(r):
+    sql = applications.statement(r, r.randrange(20, ROWS // 2))
+    return 1, False, on_both_sizes("blog", seeking(r) + sql)
 
 
-def trial(seed):
-    r = random.Random(seed)
-    kind, growth, runs = FAMILIES[seed % len(FAMILIES)](r)
-    # A small table, or a long list, is worth a scan. The question is whether the
-    # planner can avoid that, so it is told to.
-    must_seek = kind.startswith("list") or r.random() < 0.3
-    settings = "set local enable_seqscan = off" if must_seek else "select"
-    return Trial(kind, growth, settings, *runs)
+def growing_application_writes(r):
+    sql = applications.statement(r, r.randrange(20, ROWS // 2))
+    sql = seeking(r) + sql
+    return 1, False, [Run("blog_large", tables.insert_posts(OWN + 9000, n), sql)
+                      for n in WRITES]
+
+
+def growing_change(r):
+    sql, n = r.pick(applications.BULK), r.randrange(40, 130)
+    return 10, False, [Run("blog_large", "", MUST_SEEK + sql.format(n=size))
+                       for size in (n, 10 * n)]
+
+
+def growing_triggers(r):
+    table = r.pick_item(tables.TRIGGERS)[0]
+    action, change = r.pick_item(tables.ACTIONS)[0], r.pick(LEDGER_CHANGES)
+    grows = r.pick({name: name for name in ("table", "writes", "rows")}, rows=0.5)
+    prefix = f"{seeking(r)} set local trial.action = '{action}';"
+    sql, iterates = prefix + change(table, 6), table != "transition"
+    if grows == "table":
+        return 1, iterates, on_both_sizes("ledger", sql)
+    if grows == "writes":
+        return 1, iterates, [
+            Run("ledger_large", tables.insert_entries(table, OWN, n), sql)
+            for n in WRITES]
+    return 10, iterates, [Run("ledger_large", "", MUST_SEEK + prefix + change(table, n))
+                          for n in (40, 400)]
+
+
+def crossing(schema, choices):
+    def make(r):
+        limit, sql = r.pick(choices)
+        margin = 1 + r.randrange(1 + limit // 16)
+        return 1.5, r.kind[-1] == "recursion", [
+            Run(schema, "", MUST_SEEK + sql(limit + n)) for n in (-margin, margin)]
+    return make
+
+
+# With their weights. Costly families, and those with few kinds, are rare.
+FAMILIES = {
+    "table": (growing_table, 5000),
+    "writes": (growing_writes, 3000),
+    "application": (growing_application, 500),
+    "application writes": (growing_application_writes, 300),
+    "triggers": (growing_triggers, 400),
+    "list": (growing_list, 300),
+    "unread rows": (growing_unread_rows, 150),
+    "limit": (crossing("plain_large", limits.PLAIN), 100),
+    "partitions": (growing_partitions, 50),
+    "value": (growing_value, 40),
+    "change": (growing_change, 40),
+    "iterations": (growing_loop, 20),
+    "huge": (crossing("huge_large", limits.HUGE), 2),
+}
+
+
+def trial(seed, wanted=()):
+    r = Dice(seed, wanted)
+    make, _ = r.pick(FAMILIES, **{name: f[1] for name, f in FAMILIES.items()})
+    growth, iterates, runs = make(r)
+    return Trial(", ".join(r.kind), growth, iterates, *runs)

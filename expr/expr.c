@@ -1,5 +1,6 @@
 #include "expr/expr.h"
 
+#include "base/mutate.h"
 #include "cluster/msg.h"
 #include "expr/cast_user.h"
 #include "expr/expr_int.h"
@@ -178,8 +179,10 @@ payload_equal(const struct expr *x, const struct expr *y)
 		       (!x->u.func->wants_call ||
 			   same_names(x->shape, y->shape));
 	case EX_TYPMOD:
+		/* An explicit cast differs only in how it applies a typmod. */
 		return x->typmod == y->typmod &&
-		       x->u.explicit_cast == y->u.explicit_cast;
+		       (x->u.explicit_cast == y->u.explicit_cast ||
+			   (x->typmod < 0 && !mutate("written_cast_differs")));
 	default:
 		return true;
 	}

@@ -2,6 +2,7 @@
  * (expr/outline.h) of its value, and of the containers inside it, until it is
  * assigned. An array in its buffer is changed in place. */
 #include "base/map.h"
+#include "base/mutate.h"
 #include "expr/array/array.h"
 #include "expr/outline.h"
 #include "gateway/plpgsql/frame.h"
@@ -112,7 +113,9 @@ gw_pl_outline(struct gw_session *s, struct str bytes)
 				owner = f;
 				variable = i;
 			}
-	return owner ? outline_in(owner, variable, bytes) : NULL;
+	return owner && !mutate("no_outlines")
+		   ? outline_in(owner, variable, bytes)
+		   : NULL;
 }
 
 bool
@@ -137,7 +140,7 @@ gw_pl_put_element(struct pl_frame *f, struct arena *a, const struct pl_var *var,
 	struct pl_outlines *x;
 	struct ex_outline *o = NULL;
 
-	if (!gw_pl_owns_array(f, var))
+	if (!gw_pl_owns_array(f, var) || mutate("assignment_copies_array"))
 		return false;
 	if (array->u.s.len <= EX_OUTLINE_BYTES_MAX)
 		o = outline_in(f, var->index, array->u.s);

@@ -1,5 +1,6 @@
 /* Runs the SQL statements of a program. */
 #include "base/arena_room.h"
+#include "base/mutate.h"
 #include "gateway/plpgsql/frame.h"
 #include "gateway/session/statement_log.h"
 #include "sql/access/need.h"
@@ -182,7 +183,8 @@ reading_of(struct pl_frame *f, const struct gw_plan *plan, struct pl_rows *rows)
 		return READ_ALL;
 	if (gw_pl_loop_observes(f, rows, plan))
 		return READ_IN_BATCHES;
-	return rows->loop->ends_early && may_read_on_demand(f, pr)
+	return rows->loop->ends_early && may_read_on_demand(f, pr) &&
+		       !mutate("loop_reads_all")
 		   ? READ_FIRST_ROWS
 		   : READ_ALL;
 }

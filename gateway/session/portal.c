@@ -1,6 +1,7 @@
 /* Portals: a bound statement and how far its result has been sent. */
 #include <stdlib.h>
 
+#include "base/mutate.h"
 #include "base/priority.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/lock/objlocks.h"
@@ -467,7 +468,7 @@ takes_first_row(const struct gw_portal *p)
 	const struct sql_query *q = p->plan->prepared->plan->query;
 
 	return p->run->sink && p->run->max_rows && !p->pauses && q &&
-	       q->n_sort && !q->limit;
+	       q->n_sort && !q->limit && !mutate("into_sorts_all");
 }
 
 static struct sql_reading

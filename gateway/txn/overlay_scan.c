@@ -1,5 +1,6 @@
 /* Merges a scan of the cluster with the rows of the write buffer. */
 #include "base/map.h"
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/skip.h"
 #include "expr/inverted/terms.h"
@@ -99,6 +100,7 @@ program_around_writes(const struct sql_scan *sc, size_t written)
 	if (!what->program ||
 	    (what->terms && what->terms->op != EX_TERM_NEAREST) ||
 	    (what->rows > 0 && written > TESTED_MAX &&
+		!mutate("all_writes_named") &&
 		(double)written > KEYS_PER_ROW * what->rows))
 		return NULL;
 	p = arena_dup(sc->arena, what->program, sizeof *p);

@@ -1,5 +1,6 @@
 #include "gateway/txn/own_candidates.h"
 
+#include "base/mutate.h"
 #include "cluster/scan_hints.h"
 #include "expr/index_libraries.h"
 #include "expr/inverted/inverted.h"
@@ -251,7 +252,8 @@ gw_own_candidates(struct gw_overlay_source *os, struct arena *a,
 	struct cover all = {0};
 
 	*out = (struct gw_own_keys){0};
-	if (what->table->open || what->table->series.window_us)
+	if (what->table->open || what->table->series.window_us ||
+	    mutate("own_rows_all_tested"))
 		return NULL;
 	if (what->terms && what->terms->op != EX_TERM_NEAREST) {
 		TRY(open_index(&l, &all, what->inverted));
@@ -289,7 +291,9 @@ change_above(struct gw_overlay_view v, const struct sql_scan_req *what,
 
 	for (c = seek(v, t, c ? c->key : what->start, c != NULL);
 	     c && in_range(what, c->key);
-	     c = seek(v, t, what->among[at].start, false)) {
+	     c = mutate("own_gaps_passed")
+		     ? seek(v, t, c->key, true)
+		     : seek(v, t, what->among[at].start, false)) {
 		if (cl_ranges_have(what->among, what->n_among, c->key))
 			return c;
 		at = cl_ranges_at(what->among, what->n_among, c->key);

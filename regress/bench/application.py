@@ -340,6 +340,49 @@ def wrapped(w):
         f"{test} or exists (select from {w.parent} where {w.link} and p.id = {key})")
 
 
+@shape()
+def nested(w):
+    """ANDs and ORs within each other."""
+    def test(depth):
+        if not depth:
+            return w.pick(w.narrow, w.narrow, w.broad)(w.c, "c")
+        parts = [test(w.r.randrange(depth)) for _ in range(w.pick(2, 2, 3))]
+        return "(%s)" % w.pick(" or ", " or ", " and ").join(parts)
+
+    same_key = [f"c.id = {literal(w.value(w.c, 'id'))}" for _ in range(3)]
+    return f"select c.id from {w.child} where " + w.pick(
+        test(4), f"{w.narrow(w.c, 'c')} or {w.broad(w.c, 'c')} and {test(1)}",
+        "{} or {} and ({} or {} and c.active)".format(
+            same_key[0], w.broad(w.c, "c"), *same_key[1:]),
+        f"c.kind in ({w.values(w.c, 'kind')})"
+        f" and c.score in ({w.values(w.c, 'score')})")
+
+
+@shape(2)
+def batch(w):
+    """The rows whose columns have the values of a subquery."""
+    columns = w.pick("id", "id", "kind,score", "status,created", f"{w.p.ref},id",
+                     f"{w.p.ref},created", "created", "closed").split(",")
+    cast = {"created": w.pick("", "::date", "::timestamptz"),
+            "closed": w.pick("::timestamp", "::timestamptz")}
+    rows = "select %s %s from %s s where %s %s" % (
+        w.pick("", "distinct"),
+        ", ".join(f"s.{n}{cast.get(n, '')} k{i}" for i, n in enumerate(columns)),
+        w.c.name, w.where(w.c, "s", 0.8),
+        w.pick("", "", "order by %s limit 300" % ", ".join("12"[:len(columns)])))
+    equal = " and ".join(f"b.k{i} = c.{n}" for i, n in enumerate(columns))
+    test = w.pick("(%s) in (%s)" % (", ".join(f"c.{n}" for n in columns), rows),
+                  f"exists (select from ({rows}) b where {equal})")
+    test = w.pick(test, test, f"{test} or {w.narrow(w.c, 'c')}",
+                  f"case when 1 = 1 then {test} and {w.broad(w.c, 'c')} end")
+    return w.pick(
+        f"select c.id from {w.child} where {test} {w.pick('', 'for update')}",
+        f"select count(c.id) from {w.parent} left join {w.child} on {w.link}"
+        f" {w.pick('and', 'where')} ({test})",
+        f"select count(*) from {w.c.name} where id in"
+        f" (select c.id from {w.child} where {test})")
+
+
 @shape(ordered=True)
 def chosen_order(w):
     choice = w.pick(1, 2, 3)

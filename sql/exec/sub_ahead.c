@@ -1,12 +1,16 @@
 /* Runs uncorrelated subqueries while their statement is planned. Their results
  * become constants, which can select keys and be sent to the nodes. */
+#include "base/mutate.h"
+#include "expr/array/array.h"
 #include "expr/scalar/tid.h"
 #include "sql/exec/batch/hashed_exists.h"
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/store.h"
 #include "sql/exec/sub_int.h"
+#include "sql/plan/plan_int.h"
 #include "sql/plan/quantified.h"
+#include "sql/plan/simplify.h"
 #include "sql/plan/subquery.h"
 
 /* Of the long values that a subquery may copy into a list of constants. */
@@ -14,6 +18,12 @@
 /* Of a list that may end up as a filter, which each request carries. */
 #define FILTER_VALUES_MAX 10000u
 #define ARMS_DEPTH_MAX    8u
+/* The part of the statement's memory that an array of values may take. */
+#define ARRAY_SHARE 16u
+/* Lists of so few rows make few combinations. */
+#define TUPLES_FEW 8u
+/* About what the planner takes for each arm of an OR, and a margin. */
+#define TUPLE_BYTES 8192u
 
 static struct err *
 sample_subquery(struct expr *e, void *arg, struct expr **out)
@@ -83,6 +93,88 @@ list_ahead(struct sql_exec *x, struct expr *e, uint32_t column, uint32_t most)
 		     : ex_const(x->arena, val_bool(false));
 }
 
+static size_t
+memory_of(const struct sql_exec *x)
+{
+	return x->env->memory_max ? x->env->memory_max : SQL_MEMORY_DEFAULT;
+}
+
+static bool
+reads_only(const struct expr *e, uint32_t column)
+{
+	const struct expr *inner = sql_behind_cast(e);
+
+	e = inner ? inner : e;
+	return e->node == EX_COLUMN && e->u.col == column;
+}
+
+/* Whether the test is a built-in equality whose right side an array can hold.
+ */
+static bool
+suits_array(const struct expr *test)
+{
+	const char *op = test->node == EX_CALL && !test->u.func->stored
+			     ? sql_op_name(test->u.func)
+			     : NULL;
+	uint32_t type = op ? test->args[1]->type : 0;
+
+	return op && strcmp(op, "=") == 0 && reads_only(test->args[0], 0) &&
+	       reads_only(test->args[1], 1) && type != EX_TID &&
+	       ex_type_kind(type) == EX_KIND_BUILTIN &&
+	       !ex_type_is_record(type) && !ex_type_elem(type) &&
+	       ex_type_array(type);
+}
+
+/* Returns false if the values fail or take too much memory. */
+static bool
+collect_values(struct sql_exec *x, struct sql_sub_state *s, struct val *array)
+{
+	struct arena *a = arena_new(x->arena, "values");
+	struct ex_ctx ctx = sql_ctx(x, a, s->pair, 2);
+	struct ex_array_builder b;
+	bool complete = false;
+	struct val *row, v;
+	size_t bytes = 0;
+
+	ex_array_begin(&b, a, s->test->args[1]->type);
+	sql_reader_seek(s->reader, 0);
+	while (bytes <= memory_of(x) / ARRAY_SHARE &&
+	       !sql_reader_next(s->reader, &row)) {
+		if (!row) {
+			complete = !ex_array_finish(&b, x->arena, NULL, array);
+			break;
+		}
+		s->pair[1] = row[0];
+		if (ex_eval(&ctx, s->test->args[1], &v) || ex_array_add(&b, v))
+			break;
+		bytes += sql_row_bytes(&v, 1);
+	}
+	arena_free(a);
+	return complete;
+}
+
+/* Returns x IN (SELECT ...) as x = ANY (constant), or else e. An array takes
+ * more values than a list, and values of another type than x has. */
+static struct expr *
+array_ahead(struct sql_exec *x, struct expr *e)
+{
+	struct sql_sub_state *s = sql_sub_state_of(x, sql_sub_of(e));
+	struct arena *a = x->arena;
+	struct expr **args;
+	struct val array;
+
+	if (sql_sub_load_rows(s, x) || !suits_array(s->test) ||
+	    mutate("subquery_is_no_array") || !collect_values(x, s, &array))
+		return e;
+	args = NEW_N(a, struct expr *, 5);
+	for (uint32_t i = 0; i < 2; i++)
+		args[3 + i] = ex_bound(a, i, s->test->args[i]->type, -1);
+	args[0] = sql_substitute(a, s->test->args[0], e->args);
+	args[1] = ex_const(a, array);
+	args[2] = ex_call(a, s->test->u.func, args + 3, 2);
+	return sql_fold_condition(x, ex_op(a, EX_ANY_OF, EX_BOOL, args, 3));
+}
+
 static bool
 is_row_list(const struct sql_exec *x, const struct expr *e)
 {
@@ -118,6 +210,93 @@ row_list_ahead(struct sql_exec *x, struct expr *e)
 	return sql_operands_expr(x->arena, &all, EX_AND);
 }
 
+static uint32_t
+has_column(const struct sql_rel *r, const struct expr *call, uint32_t id)
+{
+	for (uint32_t i = 0; id && i < call->n_args; i++)
+		if (sql_column_id(r, call->args[i]) == id)
+			return 1;
+	return 0;
+}
+
+/* Whether the left side of IN has several columns of one key. */
+static bool
+has_composite_key(
+    struct sql_exec *x, const struct sql_rel *r, const struct expr *call)
+{
+	const struct cl_index *index;
+	uint32_t n = 0;
+	size_t at = 0;
+
+	for (uint32_t i = 0; i < call->n_args; i++)
+		if (r->table->open || !sql_column_id(r, call->args[i]))
+			return false;
+	for (uint32_t i = 0; i < r->table->n_pkey; i++)
+		n += has_column(r, call, r->table->pkey[i]);
+	while (n < 2 &&
+	       (index = cl_index_each(x->env->catalog, r->table->id, &at))) {
+		n = 0;
+		for (uint32_t i = 0; i < index->n_columns; i++)
+			n += has_column(r, call, index->columns[i].column);
+	}
+	return n > 1;
+}
+
+/* Returns the OR of the tests of all rows, or NULL if they are too large. */
+static struct expr *
+any_tuple(struct sql_exec *x, struct sql_sub_state *s, const struct expr *call)
+{
+	uint32_t n = call->n_args;
+	struct expr **pair = NEW_N(x->arena, struct expr *, 2 * n);
+	struct sql_operands arms = {0};
+	struct val *row;
+	size_t bytes = 0;
+
+	memcpy(pair, call->args, n * sizeof *pair);
+	sql_reader_seek(s->reader, 0);
+	while (bytes <= AHEAD_BYTES_MAX && !sql_reader_next(s->reader, &row)) {
+		if (!row)
+			return sql_operands_expr(x->arena, &arms, EX_OR);
+		bytes += sql_row_bytes(row, n);
+		for (uint32_t i = 0; i < n; i++)
+			pair[n + i] =
+			    ex_const(x->arena, val_copy(x->arena, row[i]));
+		sql_operands_add(x->arena, &arms,
+		    sql_fold_condition(
+			x, sql_substitute(x->arena, s->test, pair)));
+	}
+	return NULL;
+}
+
+/* As row_list_ahead, for a whole condition. The lists of a composite key would
+ * multiply, so a hint names the rows, and one list remains for a scan that has
+ * no use for it. BEGIN ATOMIC PARTITION needs all lists. */
+static struct expr *
+tuples_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e)
+{
+	struct sql_sub_state *s = sql_sub_state_of(x, sql_sub_of(e));
+	const struct sql_rel *r = sql_only_table(q, sql_rels_of(q, e));
+	struct sql_operands all = {0};
+	struct expr *hint = NULL, *list;
+
+	if (r && sql_filters_scan(q, r, s->sub) && has_composite_key(x, r, e) &&
+	    x->src && (!x->src->ops->reach || x->src->ignores_reach) &&
+	    !sql_sub_load_rows(s, x) && sql_store_count(s->rows) > TUPLES_FEW &&
+	    sql_store_count(s->rows) <= SQL_POINTS_MAX &&
+	    sql_store_count(s->rows) <= memory_of(x) / TUPLE_BYTES &&
+	    !mutate("tuples_are_no_hint"))
+		hint = any_tuple(x, s, e);
+	if (!hint)
+		return row_list_ahead(x, e);
+	hint->position = SQL_HINT_POSITION;
+	sql_operands_add(x->arena, &all, hint);
+	list = list_ahead(x, e, e->n_args - 1, FILTER_VALUES_MAX);
+	if (list != e)
+		sql_operands_add(x->arena, &all, list);
+	sql_operands_add(x->arena, &all, e);
+	return sql_operands_expr(x->arena, &all, EX_AND);
+}
+
 /* Whether e is an ANY or ALL that can select keys once its array is known. */
 static bool
 array_may_bound(const struct expr *e)
@@ -137,8 +316,11 @@ sql_run_ahead(struct sql_exec *x, struct expr *e)
 
 	if (!x->plan->nested.n_subs || !sql_has_subquery(e))
 		return e;
-	if (is_list(x, e))
-		return list_ahead(x, e, 0, SQL_POINTS_MAX);
+	if (is_list(x, e)) {
+		copy = list_ahead(x, e, 0, SQL_POINTS_MAX);
+		return copy != e || sql_is_repeated(x) ? copy
+						       : array_ahead(x, e);
+	}
 	if (is_row_list(x, e))
 		return row_list_ahead(x, e);
 	if (sub ||
@@ -253,9 +435,26 @@ exists_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 	struct expr *list;
 
 	if (!s->listed)
-		s->listed = sql_hashed_exists_new(s->home, s->sub);
-	list = s->listed ? sql_exists_as_list(s->listed, q, e) : NULL;
-	return list ? sql_fold_condition(x, list) : e;
+		s->listed = sql_listed_exists_new(s->home, s->sub);
+	list = s->listed ? sql_exists_as_list(s->listed, x, q, e) : NULL;
+	return list ? list : e;
+}
+
+static struct expr *arms_ahead(struct sql_exec *x, const struct sql_query *q,
+    struct expr *e, unsigned depth);
+
+/* The planner leaves a CASE or NOT around an AND with subqueries, since these
+ * may fail. Their values cannot. */
+static struct expr *
+unwrapped_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e,
+    unsigned depth)
+{
+	struct expr *inner = sql_simplify_top(x, e);
+
+	if (inner == e || mutate("wrapped_subqueries_wait"))
+		return e;
+	inner = arms_ahead(x, q, inner, depth + 1);
+	return sql_may_test_early(q, inner) ? inner : e;
 }
 
 /* Only AND and OR are above e, so false may take the place of NULL. */
@@ -281,6 +480,8 @@ arms_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 		return row_ahead(x, q, e);
 	if (e->node == EX_NOT && is_list(x, e->args[0]))
 		return negated_list_ahead(x, e);
+	if (e->node == EX_CASE || e->node == EX_NOT)
+		return unwrapped_ahead(x, q, e, depth);
 	if (e->node != EX_OR && e->node != EX_AND)
 		return sql_run_ahead(x, e);
 	e = arena_dup(x->arena, e, sizeof *e);
@@ -313,10 +514,15 @@ sql_run_arms_ahead(
 {
 	struct sql_quantified c;
 
-	if (!x->plan->nested.n_subs ||
-	    (is_list(x, e) && !is_quantified(q, e, &c)) || x->explain ||
-	    x->parent || !sql_has_subquery(e) ||
-	    sql_expr_any(e, must_wait, x) || sql_selects_few(x, q))
+	if (!x->plan->nested.n_subs)
+		return e;
+	if (e->n_args > 1 && is_row_list(x, e) && !sql_is_repeated(x))
+		return tuples_ahead(x, q, e);
+	if ((is_list(x, e) && !is_quantified(q, e, &c)) || x->explain ||
+	    (x->parent && (x->trial || sql_is_repeated(x) ||
+			      mutate("inner_arms_wait"))) ||
+	    !sql_has_subquery(e) || sql_expr_any(e, must_wait, x) ||
+	    sql_selects_few(x, q))
 		return sql_run_ahead(x, e);
 	return arms_ahead(x, q, e, 0);
 }

@@ -151,9 +151,11 @@ split(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 	e = sql_compute_early(x, q, e);
 	if (e != written)
 		e = sql_simplify_condition(x, q, e);
-	/* A comparison of rows has become one condition for each column. */
+	/* A comparison of rows has become one condition for each column, or a
+	 * CASE its arm. */
 	if (e->node == EX_AND &&
-	    (sql_sub_of(written) || written->node == EX_LET)) {
+	    (sql_sub_of(written) || written->node == EX_LET ||
+		(e != written && sql_may_test_early(q, e)))) {
 		for (uint32_t i = 0; i + 1 < e->n_args; i++)
 			split(x, q, e->args[i], depth + 1, out);
 		e = e->args[e->n_args - 1];

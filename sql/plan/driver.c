@@ -4,6 +4,7 @@
  * goal will probably read. */
 #include <math.h>
 
+#include "base/mutate.h"
 #include "expr/text/collation.h"
 #include "sql/bind/match.h"
 #include "sql/plan/append.h"
@@ -734,7 +735,7 @@ static bool
 scan_has_chosen(const struct search *s, const struct sql_rel *r)
 {
 	return !is_join(s) && r->lock && s->p.q->n_sort == 1 &&
-	       !(s->goal->share > 0) &&
+	       (!(s->goal->share > 0) || mutate("cursor_sorts_all")) &&
 	       !(s->p.x->env->disabled & SQL_METHOD_SORT);
 }
 

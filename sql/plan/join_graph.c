@@ -527,6 +527,10 @@ plan_unique(struct sql_join_graph *g, struct sql_operand *o)
 
 		if (e->owner != o)
 			continue;
+		if (sql_distinct_side(g->p->x, g->p->q, e->conj.e, o->rels)) {
+			keys *= o->path->rows;
+			continue;
+		}
 		if (!e->sides[side] || (e->sides[side] & ~o->rels) ||
 		    (e->sides[!side] & o->rels))
 			return;

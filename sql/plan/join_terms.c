@@ -1,5 +1,6 @@
 #include "sql/plan/join_terms.h"
 
+#include "base/mutate.h"
 #include "expr/extension/pg_trgm/trigram.h"
 #include "expr/index.h"
 #include "expr/inverted/opclass.h"
@@ -154,6 +155,22 @@ sql_join_term(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 	return sql_is_one_of(op, "? ?| ?& @@ ~=") ||
 	       (e->args[0]->type == EX_INET &&
 		   sql_is_one_of(op, "<< <<= >> >>="));
+}
+
+/* Where the clock skips, two local times can be the same instant. */
+struct expr *
+sql_distinct_side(struct sql_exec *x, const struct sql_query *q, struct expr *e,
+    uint64_t inner)
+{
+	struct sql_join_term t;
+
+	if (sql_is_hashable(e) || !sql_join_term(x, q, e, inner, &t) ||
+	    t.kind != SQL_TERM_EQUAL || mutate("two_types_are_no_key"))
+		return NULL;
+	return rank_of(t.written[SQL_INNER]->type) &&
+		       t.written[SQL_OUTER]->type != EX_TIMESTAMPTZ
+		   ? t.written[SQL_INNER]
+		   : NULL;
 }
 
 struct expr *

@@ -89,5 +89,9 @@ bool sql_arms_need_index(const struct sql_join_arms *arms);
  * would ask for all rows. */
 struct expr *sql_arms_sample(
     struct sql_exec *x, const struct sql_join_arms *arms);
+/* Returns the inner side of an equality of two types, if no outer value equals
+ * two of its distinct values; else NULL. */
+struct expr *sql_distinct_side(struct sql_exec *x, const struct sql_query *q,
+    struct expr *e, uint64_t inner);
 
 #endif

@@ -1,5 +1,6 @@
 #include "sql/plan/long_overlap.h"
 
+#include "base/mutate.h"
 #include "expr/array/array.h"
 #include "expr/array/syntax.h"
 
@@ -74,5 +75,8 @@ sql_with_overlap_lists(struct sql_exec *x, struct expr *e)
 {
 	struct expr *lists = e ? rewritten(x, e, 0) : NULL;
 
-	return lists == e || ex_can_travel(lists) ? lists : e;
+	return lists != e && ex_can_travel(lists) &&
+		       !mutate("overlap_is_no_list")
+		   ? lists
+		   : e;
 }

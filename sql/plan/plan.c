@@ -4,6 +4,7 @@
 #include "sql/plan/driver.h"
 #include "sql/plan/estimate.h"
 #include "sql/plan/join.h"
+#include "sql/plan/join_terms.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/point.h"
 #include "sql/plan/pushdown.h"
@@ -437,6 +438,13 @@ build_unique(const struct sql_path_context *b, const struct sql_path *path,
 	TRY(sql_thin_out(&b->p, path->outer, &path->on, out));
 	s.inner = sql_side_of(b->p.x->arena, b->p.q, path->rels);
 	list_conditions(&b->p, path, path->rels, &s);
+	for (uint32_t i = 0; i < path->on.n; i++) {
+		struct expr *key = sql_distinct_side(
+		    b->p.x, b->p.q, path->on.items[i].e, path->rels);
+
+		if (key)
+			s.inner.keys[s.n_keys++] = key;
+	}
 	*out = SQL_PLAN(b->p.x, UNIQUE_KEYS, .left = *out,
 	    .u.join = arena_dup(b->p.x->arena, &s, sizeof s));
 	return NULL;

@@ -5,6 +5,7 @@
  * rows, or else ignores them. */
 #include <math.h>
 
+#include "base/mutate.h"
 #include "cluster/scan_hints.h"
 #include "expr/inverted/request.h"
 #include "sql/plan/methods.h"
@@ -49,7 +50,9 @@ list_union(struct sql_choice *c, const struct sql_conj *conj)
 	for (uint32_t i = 0; parts && i < n; i++)
 		ranges += parts[i]->size.ranges;
 	if (parts &&
-	    ranges <= (c->net.one_snapshot ? SQL_POINTS_MAX : SQL_RANGES_MAX))
+	    ranges <= (c->net.one_snapshot && !mutate("long_union_is_no_key")
+			      ? SQL_POINTS_MAX
+			      : SQL_RANGES_MAX))
 		add_parts(c, parts, n, 0);
 }
 

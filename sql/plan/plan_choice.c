@@ -4,6 +4,7 @@
 #include <math.h>
 
 #include "base/guard.h"
+#include "base/mutate.h"
 #include "cluster/scan_hints.h"
 #include "expr/index_cover.h"
 #include "expr/inverted/inverted.h"
@@ -84,14 +85,26 @@ add_key(struct sql_choice *c, struct sql_key *k)
 	a->hints = is_index_only(c, k) ? CL_HINT_INDEX_ONLY : 0;
 }
 
-/* Whether a list that is too long for one request would bound the key. */
+/* Whether a list would bound the key further if its ranges could take several
+ * requests. *ranges is their number without that list. */
 static bool
-has_long_list(const struct sql_key *k)
+has_unused_list(const struct sql_key *k, uint64_t *ranges)
+{
+	uint32_t n = sql_key_prefix(k, ranges);
+
+	return !k->n_arms && n < k->n && k->cols[n].has_eq;
+}
+
+/* Adds the key with the combinations of more lists, if it has any. */
+static void
+add_combinations(struct sql_choice *c, struct sql_key k)
 {
 	uint64_t ranges;
-	uint32_t n = sql_key_prefix(k, &ranges);
+	uint32_t before = sql_key_prefix(&k, &ranges);
 
-	return !k->n_arms && ranges == 1 && n < k->n && k->cols[n].has_eq;
+	k.combines = true;
+	if (!k.n_arms && sql_key_prefix(&k, &ranges) > before)
+		add_key(c, arena_dup(k.x->arena, &k, sizeof k));
 }
 
 /* The bounds of a primary key mean more than its conditions to a source that
@@ -109,16 +122,20 @@ static void
 add_variants(struct sql_choice *c, struct sql_key *k)
 {
 	struct sql_key other = *k;
+	uint64_t ranges;
 
-	if (k->index ? !c->net.one_snapshot : !may_change_pkey(c))
+	if (k->index ? !c->net.one_snapshot || mutate("long_list_is_no_key")
+		     : !may_change_pkey(c))
 		return;
 	/* Lists for several columns multiply, so fewer columns may be better.
 	 */
 	other.by_ranges = !k->index && k->n > 1 && !k->n_arms &&
 			  k->size.ranges > SQL_RANGES_MAX;
-	other.long_list = has_long_list(&other);
+	other.long_list = has_unused_list(&other, &ranges) && ranges == 1;
 	if (other.by_ranges || other.long_list)
 		add_key(c, arena_dup(k->x->arena, &other, sizeof other));
+	if (!other.by_ranges)
+		add_combinations(c, other);
 	if (!k->index && sql_key_rank(k) &&
 	    (k->size.ranges > SQL_PLACES_MAX ||
 		k->x->env->disabled & SQL_METHOD_INDEXSCAN)) {
@@ -535,8 +552,8 @@ sql_choice_is_open(const struct sql_choice *c)
 	for (uint32_t i = 0; i < c->n_keys; i++) {
 		const struct sql_key *k = c->keys[i];
 
-		if ((k->index && sql_key_rank(k)) || has_long_list(k) ||
-		    sql_key_may_skip(k))
+		if ((k->index && sql_key_rank(k)) ||
+		    has_unused_list(k, &ranges) || sql_key_may_skip(k))
 			return true;
 	}
 	for (uint32_t i = 0; c->n_keys > 1 && i < c->n; i++)

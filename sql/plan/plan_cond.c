@@ -1,7 +1,9 @@
 /* What conditions say of the columns of a key: values, bounds, NULL. */
+#include "base/mutate.h"
 #include "expr/array/array.h"
 #include "expr/geometry/shape.h"
 #include "expr/op.h"
+#include "expr/quantifier.h"
 #include "expr/scalar/oid.h"
 #include "expr/text/order_key.h"
 #include "sql/bind/new_refusal.h"
@@ -119,6 +121,14 @@ is_open(const struct sql_key *k, const struct sql_key_col *c)
 	return k->t->open && c->col && !(c->col->flags & CL_COL_HIDDEN);
 }
 
+static bool
+has_one_type(const struct sql_key *k, const struct sql_key_col *c)
+{
+	return !is_open(k, c) ||
+	       (c->type != EX_UNKNOWN && !(c->col->flags & CL_COL_MIXED) &&
+		   !mutate("open_or_is_no_list"));
+}
+
 /* ---- equality ---- */
 
 /* Programs of release 0.5.0 rely on a lookup in a mixed primary key to find 1.0
@@ -191,7 +201,8 @@ is_too_long(
 		if (&k->cols[i] != c && val_has_bytes(k->cols[i].type) &&
 		    k->cols[i].type != EX_UUID)
 			return true;
-	return k->t->open || values > memory / 4 / LISTED_KEY_BYTES ||
+	return k->t->open || mutate("huge_list_is_no_key") ||
+	       values > memory / 4 / LISTED_KEY_BYTES ||
 	       values > sql_table_rows(k->x, k->t);
 }
 
@@ -267,21 +278,17 @@ note_any(struct sql_key *k, struct sql_conj *conj)
 	const char *op;
 	uint32_t n;
 
-	if (e->node != EX_ANY_OF || k->t->open)
+	if (e->node != EX_ANY_OF || mutate("any_is_no_list"))
 		return false;
 	array = e->args[1];
 	test = e->args[2];
 	op = test->node == EX_CALL ? sql_op_name(test->u.func) : NULL;
-	if (!op || strcmp(op, "=") != 0 || array->node != EX_CONST ||
-	    array->position < 0 || array->u.con.null ||
-	    ex_type(array->type)->tag != CL_TAG_ARRAY)
+	if (!op || strcmp(op, "=") != 0 || !ex_is_constant_array(array) ||
+	    array->position < 0 ||
+	    !ex_are_quantified(test->args[0], test->args[1]))
 		return false;
-	for (uint32_t i = 0; i < 2; i++)
-		if (test->args[i]->node != EX_BOUND ||
-		    test->args[i]->u.col != i)
-			return false;
 	c = key_col(k, e->args[0]);
-	if (!c || ex_type_is_record(c->type) ||
+	if (!c || !has_one_type(k, c) || ex_type_is_record(c->type) ||
 	    is_too_long(k, c, ex_array_open(array->u.con).n))
 		return false;
 	vs = ex_array_values(k->x->arena, array->u.con, &n);
@@ -316,8 +323,8 @@ note_equalities(struct sql_key *k, struct sql_conj *conj)
 	struct sql_key_col *c;
 	struct val first, *vs;
 
-	if (e->node != EX_OR || k->t->open ||
-	    !(c = read_equality(k, e->args[0], &first)))
+	if (e->node != EX_OR || !(c = read_equality(k, e->args[0], &first)) ||
+	    !has_one_type(k, c))
 		return false;
 	vs = NEW_N(k->x->arena, struct val, e->n_args);
 	for (uint32_t i = 0; i < e->n_args; i++)

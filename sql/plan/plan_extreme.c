@@ -3,6 +3,7 @@
  * For each aggregate the plan reads these rows: from an end of a key, as a sort
  * with LIMIT 1 would, or by a skip scan. All of them satisfy WHERE and no
  * aggregate counts duplicates, so aggregating them gives the result. */
+#include "base/mutate.h"
 #include "sql/plan/append.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/plan_int.h"
@@ -10,15 +11,22 @@
 #include "sql/plan/traits.h"
 #include "sql/rewrite/leakproof.h"
 
-#define EXTREMES_MAX 8u
+/* Each aggregate takes a request. More of them must be cheaper than a scan. */
+#define AGGREGATES_FEW 8u
+
+static struct sql_plan_node *
+union_node(struct sql_plan_node **inputs, uint32_t n)
+{
+	return n == 1 ? *inputs
+		      : SQL_PLAN((*inputs)->x, UNION, .u.inputs = {inputs, n});
+}
 
 static struct sql_plan_node *
 both_node(struct sql_plan_node *left, struct sql_plan_node *right)
 {
 	struct sql_plan_node *both[] = {left, right};
 
-	return SQL_PLAN(left->x, UNION,
-	    .u.inputs = {arena_dup(left->x->arena, both, sizeof both), 2});
+	return union_node(arena_dup(left->x->arena, both, sizeof both), 2);
 }
 
 /* SELECT arg FROM ... WHERE ... AND arg IS NOT NULL ORDER BY arg LIMIT 1 */
@@ -81,7 +89,7 @@ static bool
 is_eligible(const struct sql_query *q, uint32_t *n_extremes)
 {
 	*n_extremes = 0;
-	if (!q->from || q->n_sets || q->n_aggs > EXTREMES_MAX)
+	if (!q->from || q->n_sets)
 		return false;
 	for (uint32_t i = 0; i < q->n_aggs; i++) {
 		const struct sql_agg_call *c = &q->aggs[i];
@@ -151,24 +159,33 @@ plan_extreme(struct sql_exec *x, const struct sql_query *q,
 	return NULL;
 }
 
+static bool
+are_too_many(struct sql_exec *x, const struct sql_query *q)
+{
+	return q->n_aggs > AGGREGATES_FEW &&
+	       (!reads_one_table(q) || mutate("many_extremes_scan") ||
+		   q->n_aggs * sql_round_trip_cost(x, q->rels[0]->table) >
+		       sql_table_rows(x, q->rels[0]->table));
+}
+
 struct err *
 sql_plan_extremes(
     struct sql_exec *x, const struct sql_query *q, struct sql_plan_node **out)
 {
-	struct sql_plan_node *all = NULL, *n;
+	struct sql_plan_node **all;
 	uint32_t n_extremes;
 
 	*out = NULL;
-	if (q->n_groups || !is_eligible(q, &n_extremes) ||
-	    n_extremes < q->n_aggs)
+	if (q->n_groups || !q->n_aggs || !is_eligible(q, &n_extremes) ||
+	    n_extremes < q->n_aggs || are_too_many(x, q))
 		return NULL;
+	all = NEW_N(x->arena, struct sql_plan_node *, q->n_aggs);
 	for (uint32_t i = 0; i < q->n_aggs; i++) {
-		TRY(plan_extreme(x, q, &q->aggs[i], &n));
-		if (!n)
+		TRY(plan_extreme(x, q, &q->aggs[i], &all[i]));
+		if (!all[i])
 			return NULL;
-		all = all ? both_node(all, n) : n;
 	}
-	*out = all;
+	*out = union_node(all, q->n_aggs);
 	return NULL;
 }
 
@@ -246,7 +263,7 @@ sql_try_deciding_rows(
 	uint32_t n_extremes;
 
 	if (x->trial || q->partial || !reads_one_table(q) ||
-	    !is_eligible(q, &n_extremes) ||
+	    q->n_aggs > AGGREGATES_FEW || !is_eligible(q, &n_extremes) ||
 	    (!q->n_groups && n_extremes == q->n_aggs))
 		return NULL;
 	return plan_skip_scans(x, q, in);

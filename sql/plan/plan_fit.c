@@ -2,6 +2,7 @@
  *
  * A constant takes part only when it means the same as a value of the column's
  * own type: `intcol = 5.5` has no such value, and nothing matches. */
+#include "base/mutate.h"
 #include "expr/table.h"
 #include "sql/bind/new_refusal.h"
 #include "sql/plan/plan_int.h"
@@ -112,7 +113,7 @@ bool
 sql_local_times(struct sql_exec *x, struct val v, uint32_t type,
     struct sql_local_times *out)
 {
-	if (v.type != EX_TIMESTAMPTZ ||
+	if (v.type != EX_TIMESTAMPTZ || mutate("clock_change_is_no_key") ||
 	    (type != EX_TIMESTAMP && type != EX_DATE) ||
 	    v.u.i < INT64_MIN + 2 * longest_gap_us ||
 	    v.u.i > INT64_MAX - 2 * longest_gap_us)

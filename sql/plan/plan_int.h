@@ -69,6 +69,7 @@ struct sql_key {
 	struct sql_conj *arms_conj;
 	bool arms_exact;  /* their ranges hold only rows that satisfy the OR */
 	bool long_list;   /* one list may make ranges for several requests */
+	bool combines;    /* so may the combinations of several lists */
 	bool by_ranges;   /* also where points would do */
 	bool skips_first; /* the ranges omit the first column */
 	const struct ex_term_query *terms; /* that bound an inverted index */

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/mutate.h"
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 #include "expr/inverted/opclass.h"
@@ -244,7 +245,8 @@ key_by_operators(struct sql_choice *c, const struct sql_key *index,
 	for (uint32_t i = 0; i < n; i++)
 		conds[i] = conjs[i].e;
 	q = query_of(index, ex_op(a, EX_AND, EX_BOOL, conds, n));
-	if (c->net.one_snapshot && !ex_index_is_search(index->index))
+	if (c->net.one_snapshot && !ex_index_is_search(index->index) &&
+	    !mutate("terms_undivided"))
 		parts = ex_term_divide(a, &q, &n_parts);
 	else
 		q = ex_term_limit(a, &q);

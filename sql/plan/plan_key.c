@@ -3,6 +3,7 @@
  * next column, is one or more ranges. */
 #include <stdlib.h>
 
+#include "base/mutate.h"
 #include "cluster/entry_table.h"
 #include "cluster/scan_hints.h"
 #include "cluster/shards.h"
@@ -10,14 +11,16 @@
 #include "expr/table.h"
 #include "sql/plan/plan_int.h"
 
-/* How many leading columns are pinned, and in how many combinations. A single
- * list may exceed `max` where its keys are read in batches. */
+/* How many leading columns are pinned, and in how many combinations. These may
+ * exceed `max` where they are read in batches. */
 static uint32_t
 pinned(const struct sql_key *k, uint64_t max, uint64_t *count)
 {
 	uint32_t n = k->skips_first;
 	bool long_list = k->long_list || (max == SQL_POINTS_MAX && !k->t->open);
 
+	if (k->combines && !mutate("combinations_are_no_key"))
+		max = SQL_POINTS_MAX;
 	for (*count = 1; n < k->n && k->cols[n].has_eq; n++) {
 		uint32_t values = k->cols[n].n_eq;
 

@@ -5,49 +5,57 @@
  * primary key and names the ranges as candidates (struct sql_scan_req). */
 #include <stdlib.h>
 
+#include "base/mutate.h"
 #include "sql/plan/plan_int.h"
+#include "sql/rewrite/operands.h"
 
-#define ARMS_MAX    SQL_POINTS_MAX
-#define NESTING_MAX 8
+#define ARMS_MAX SQL_POINTS_MAX
+/* Of ORs within ANDs within ORs. It bounds the stack. */
+#define NESTING_MAX 64u
 /* Lists multiply the arms. An OR that exceeds one request may make so many
  * ranges for each arm. */
 #define RANGES_PER_ARM 4u
 
 struct arms {
 	struct sql_conjs *items; /* the conjuncts of each arm */
-	uint32_t n, cap;
+	uint32_t n;
 };
 
-/* Flattens nested ORs. Returns false if there are too many arms. */
-static bool
-add_arms(struct sql_exec *x, struct expr *e, unsigned depth, struct arms *out)
+static struct sql_conjs
+conjuncts_of(struct arena *a, struct expr *arm)
 {
-	struct sql_conjs *arm;
-	bool is_and = e->node == EX_AND;
+	struct sql_operands all = mutate("nested_and_is_opaque")
+				      ? (struct sql_operands){&arm, 1, 1}
+				      : sql_operands_of(a, arm, EX_AND);
+	struct sql_conjs out = {NEW_N(a, struct sql_conj, all.n), all.n, all.n};
 
-	if (e->node == EX_OR && depth < NESTING_MAX) {
-		for (uint32_t i = 0; i < e->n_args; i++)
-			if (!add_arms(x, e->args[i], depth + 1, out))
-				return false;
-		return true;
-	}
-	if (out->n == ARMS_MAX)
+	for (uint32_t i = 0; i < all.n; i++)
+		out.items[i].e = all.items[i];
+	return out;
+}
+
+/* Returns false unless e is an OR whose arms may bound the key. */
+static bool
+split_or(const struct sql_key *k, struct expr *e, struct arms *out)
+{
+	struct arena *a = k->x->arena;
+	struct sql_operands all;
+
+	if (e->node != EX_OR || k->t->open)
 		return false;
-	out->items = arena_more(
-	    x->arena, out->items, out->n, &out->cap, sizeof *out->items);
-	arm = &out->items[out->n++];
-	arm->n = arm->cap = is_and ? e->n_args : 1;
-	arm->items = NEW_N(x->arena, struct sql_conj, arm->n);
-	for (uint32_t i = 0; i < arm->n; i++)
-		arm->items[i].e = is_and ? e->args[i] : e;
+	all = sql_operands_of(a, e, EX_OR);
+	if (all.n > (mutate("long_or_is_no_key") ? SQL_RANGES_MAX : ARMS_MAX))
+		return false;
+	*out = (struct arms){NEW_N(a, struct sql_conjs, all.n), all.n};
+	for (uint32_t i = 0; i < all.n; i++)
+		out->items[i] = conjuncts_of(a, all.items[i]);
 	return true;
 }
 
 static bool
-split_or(const struct sql_key *k, struct expr *e, struct arms *out)
+may_nest(unsigned depth)
 {
-	*out = (struct arms){0};
-	return e->node == EX_OR && !k->t->open && add_arms(k->x, e, 0, out);
+	return depth < NESTING_MAX && !mutate("inner_or_is_opaque");
 }
 
 /* Returns a copy of the key that is also bounded by one arm. */
@@ -116,8 +124,8 @@ note_row_comparison(struct sql_key *k, struct sql_conj *conj)
 	return true;
 }
 
-void
-sql_key_note_or(struct sql_key *k, struct sql_conj *conj)
+static void
+note_or(struct sql_key *k, struct sql_conj *conj, unsigned depth)
 {
 	uint32_t rank = sql_key_rank(k);
 	struct sql_key *keys = NULL;
@@ -132,6 +140,10 @@ sql_key_note_or(struct sql_key *k, struct sql_conj *conj)
 	for (uint32_t i = 0; i < arms.n; i++) {
 		keys = arena_more(k->x->arena, keys, i, &cap, sizeof *keys);
 		keys[i] = narrowed(k, &arms.items[i]);
+		for (uint32_t j = 0; j < arms.items[i].n && may_nest(depth) &&
+				     sql_key_rank(&keys[i]) <= rank;
+		     j++)
+			note_or(&keys[i], &arms.items[i].items[j], depth + 1);
 		sql_key_prefix(&keys[i], &own);
 		ranges += own;
 		if (sql_key_rank(&keys[i]) <= rank ||
@@ -139,13 +151,19 @@ sql_key_note_or(struct sql_key *k, struct sql_conj *conj)
 			ranges > RANGES_PER_ARM * arms.n))
 			return;
 		for (uint32_t j = 0; exact && j < arms.items[i].n; j++)
-			exact =
-			    sql_key_answers(&keys[i], &arms.items[i].items[j]);
+			exact = !keys[i].n_arms && sql_key_answers(&keys[i],
+						       &arms.items[i].items[j]);
 	}
 	k->arms = keys;
 	k->n_arms = arms.n;
 	k->arms_exact = exact;
 	k->arms_conj = conj;
+}
+
+void
+sql_key_note_or(struct sql_key *k, struct sql_conj *conj)
+{
+	note_or(k, conj, 0);
 }
 
 /* ---- ranges ---- */
@@ -189,7 +207,8 @@ key_of_arm(struct sql_choice *c, const struct sql_conjs *arm)
 		struct sql_key k = narrowed(c->keys[i], arm);
 		bool bounded = k.empty;
 
-		k.long_list = c->net.one_snapshot;
+		k.long_list =
+		    c->net.one_snapshot && !mutate("long_arm_is_no_key");
 		for (uint32_t j = 0; j < arm->n; j++)
 			bounded |= sql_key_uses(&k, &arm->items[j]);
 		if (!bounded)
@@ -228,19 +247,70 @@ partial_key_of_arm(struct sql_choice *c, const struct sql_conjs *arm)
 	return best;
 }
 
+struct keys {
+	struct sql_key **items;
+	uint32_t n, cap;
+};
+
+static bool add_keys_of_or(
+    struct sql_choice *c, struct expr *e, unsigned depth, struct keys *to);
+
+static double
+rows_from(const struct keys *keys, uint32_t first)
+{
+	double rows = 0;
+
+	for (uint32_t i = first; i < keys->n; i++)
+		rows += keys->items[i]->size.rows;
+	return rows;
+}
+
+/* An OR within the arm may name fewer rows than its other conditions do. */
+static bool
+add_keys_of_arm(struct sql_choice *c, const struct sql_conjs *arm,
+    unsigned depth, struct keys *to)
+{
+	struct sql_key *k = key_of_arm(c, arm);
+	uint32_t before = to->n;
+
+	k = k ? k : partial_key_of_arm(c, arm);
+	for (uint32_t i = 0; i < arm->n && may_nest(depth) &&
+			     (!k || k->size.rows > SQL_TABLE_TINY);
+	     i++) {
+		if (add_keys_of_or(c, arm->items[i].e, depth + 1, to) &&
+		    (!k || rows_from(to, before) < k->size.rows))
+			return true;
+		to->n = before;
+	}
+	if (!k)
+		return false;
+	to->items =
+	    arena_more(k->x->arena, to->items, to->n, &to->cap, sizeof k);
+	to->items[to->n++] = k;
+	return true;
+}
+
+static bool
+add_keys_of_or(
+    struct sql_choice *c, struct expr *e, unsigned depth, struct keys *to)
+{
+	struct arms arms;
+
+	if (!split_or(c->pkey, e, &arms))
+		return false;
+	for (uint32_t i = 0; i < arms.n; i++)
+		if (!add_keys_of_arm(c, &arms.items[i], depth, to))
+			return false;
+	return true;
+}
+
 struct sql_key **
 sql_keys_of_arms(struct sql_choice *c, const struct sql_conj *conj, uint32_t *n)
 {
-	struct sql_key **keys;
-	struct arms arms;
+	struct keys all = {0};
 
-	if (!split_or(c->pkey, conj->e, &arms))
+	if (!add_keys_of_or(c, conj->e, 0, &all))
 		return NULL;
-	*n = arms.n;
-	keys = NEW_N(c->pkey->x->arena, struct sql_key *, arms.n);
-	for (uint32_t i = 0; i < arms.n; i++)
-		if (!(keys[i] = key_of_arm(c, &arms.items[i])) &&
-		    !(keys[i] = partial_key_of_arm(c, &arms.items[i])))
-			return NULL;
-	return keys;
+	*n = all.n;
+	return all.items;
 }

@@ -183,9 +183,8 @@ without_let(struct sql_exec *x, struct expr *e)
 	return sql_fold_condition(x, sql_rewritten(x->arena, body, &how));
 }
 
-/* Applies one rule to the top of e. Returns e if none applies. */
-static struct expr *
-step(struct sql_exec *x, struct expr *e)
+struct expr *
+sql_simplify_top(struct sql_exec *x, struct expr *e)
 {
 	bool wanted;
 	struct expr *inner = sql_truth_test(e, &wanted);
@@ -234,7 +233,7 @@ simplify(struct sql_exec *x, const struct sql_query *q, struct expr *written,
 	if (depth == DEPTH_MAX || ex_is_lenient(e) || sql_is_hint(e))
 		return e;
 	if (!is_junction(e)) {
-		e = step(x, e);
+		e = sql_simplify_top(x, e);
 		return e != written && may_expose(q, e)
 			   ? simplify(x, q, e, depth + 1)
 			   : written;

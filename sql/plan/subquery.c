@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "base/mutate.h"
 #include "cluster/hierarchy.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/estimate.h"
@@ -89,9 +90,8 @@ sql_postpone_subqueries(const struct sql_planning *p, const struct sql_path *j)
 	return copy;
 }
 
-/* Whether the statement may start this run, or one around it, many times. */
-static bool
-is_repeated(const struct sql_exec *x)
+bool
+sql_is_repeated(const struct sql_exec *x)
 {
 	const struct sql_nested *n = &x->plan->nested;
 
@@ -119,6 +119,19 @@ is_preserved(const struct sql_join_node *j, const struct sql_rel *r)
 			return true;
 	}
 	return j->rel == r;
+}
+
+bool
+sql_filters_scan(const struct sql_query *q, const struct sql_rel *r,
+    const struct sql_sub *sub)
+{
+	uint32_t n;
+	struct expr *const *es = conjuncts(q, &n);
+
+	for (uint32_t i = 0; i < n; i++)
+		if (sql_sub_of(es[i]) == sub)
+			return is_preserved(q->from, r);
+	return false;
 }
 
 static bool
@@ -193,6 +206,12 @@ may_read_open_table(const struct sql_query *q, unsigned depth)
 	return false;
 }
 
+bool
+sql_may_read_open_table(const struct sql_query *q)
+{
+	return may_read_open_table(q, 0);
+}
+
 /* Whether the estimate of its rows can be trusted. */
 static bool
 is_plain_list(const struct sql_query *q)
@@ -221,7 +240,7 @@ may_join(struct sql_exec *x, const struct sql_query *q, const struct expr *call,
 	    q->n_rels == SQL_RELS_MAX)
 		return false;
 	s = sub->query;
-	if (may_read_open_table(s, 0) || s->limit || s->offset ||
+	if (sql_may_read_open_table(s) || s->limit || s->offset ||
 	    (negated && !is_plain_list(s)))
 		return false;
 	for (uint32_t i = 0; i < n; i++) {
@@ -337,12 +356,15 @@ move_conditions(
 }
 
 /* Whether a join may replace a long list even if it reads all of its rows. A
- * list serves every run, and locks rows in key order. */
+ * list serves every run, and locks rows in key order. The estimate of a list
+ * knows nothing of the values of its own subqueries. */
 static bool
 may_join_whole(const struct sql_exec *x, const struct sql_query *q,
     const struct sql_query *list)
 {
-	return is_plain_list(list) && !is_repeated(x) &&
+	return is_plain_list(list) && !sql_is_repeated(x) &&
+	       (!list->where || !sql_has_subquery(list->where) ||
+		   mutate("nested_list_counts_as_long")) &&
 	       (!q->n_locked || q->limit);
 }
 
@@ -364,7 +386,7 @@ try_join(struct sql_exec *x, const struct sql_query **q, const struct expr *e,
 
 	if (!may_join(x, *q, call, negated))
 		return NULL;
-	spent = is_repeated(x) ? x->services->cost_of_joins(x, sub) : 0;
+	spent = sql_is_repeated(x) ? x->services->cost_of_joins(x, sub) : 0;
 	if (isinf(spent))
 		return NULL;
 	with = with_join(x->arena, *q, call, negated);
@@ -529,7 +551,7 @@ sql_unnest_large(struct sql_exec *x, const struct sql_query **q)
 	    !x->src || (x->src->ops->reach && !x->src->ignores_reach) ||
 	    sql_observes_own_effects(x->plan))
 		return NULL;
-	if (n->n_ctes && !is_repeated(x))
+	if (n->n_ctes && !sql_is_repeated(x))
 		TRY(inline_large_ctes(x, q));
 	return join_large_lists(x, q);
 }

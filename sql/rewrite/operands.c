@@ -1,7 +1,5 @@
 #include "sql/rewrite/operands.h"
 
-#define DEPTH_MAX 16
-
 void
 sql_operands_add(struct arena *a, struct sql_operands *to, struct expr *e)
 {
@@ -9,24 +7,38 @@ sql_operands_add(struct arena *a, struct sql_operands *to, struct expr *e)
 	to->items[to->n++] = e;
 }
 
-static void
-collect(struct arena *a, struct expr *e, enum ex_node node, unsigned depth,
-    struct sql_operands *to)
+static bool
+has_argument(const struct expr *e, enum ex_node node)
 {
-	if (e->node != node || depth == DEPTH_MAX) {
-		sql_operands_add(a, to, e);
-		return;
-	}
 	for (uint32_t i = 0; i < e->n_args; i++)
-		collect(a, e->args[i], node, depth + 1, to);
+		if (e->args[i]->node == node)
+			return true;
+	return false;
+}
+
+static struct sql_operands
+copy_of(struct arena *a, struct expr *const *items, uint32_t n)
+{
+	return (struct sql_operands){
+	    arena_dup(a, items, n * sizeof *items), n, n};
 }
 
 struct sql_operands
 sql_operands_of(struct arena *a, struct expr *e, enum ex_node node)
 {
-	struct sql_operands all = {0};
+	struct sql_operands all = {0}, stack = {0};
 
-	collect(a, e, node, 0, &all);
+	if (e->node != node)
+		return copy_of(a, &e, 1);
+	if (!has_argument(e, node))
+		return copy_of(a, e->args, e->n_args);
+	for (sql_operands_add(a, &stack, e); stack.n;) {
+		e = stack.items[--stack.n];
+		if (e->node != node)
+			sql_operands_add(a, &all, e);
+		for (uint32_t i = e->n_args; e->node == node && i-- > 0;)
+			sql_operands_add(a, &stack, e->args[i]);
+	}
 	return all;
 }
 

@@ -1,6 +1,7 @@
 /* Turns EXISTS, NOT EXISTS and IN conditions of WHERE into semi and anti joins,
  * so that the planner can batch their lookups or hash their rows instead of
  * running a subquery for each row. */
+#include "base/mutate.h"
 #include "expr/op.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/new_refusal.h"
@@ -111,6 +112,7 @@ needs_own_runs(struct arena *a, const struct sql_sub *sub)
 		if (!from->limit)
 			sql_walk_query(&w, from);
 		if (w.matched || q->rels[i]->lateral ||
+		    mutate("batch_not_joined") ||
 		    !has_correlated_equality(a, sub))
 			return true;
 	}

@@ -5,6 +5,7 @@
 
 #include "base/guard.h"
 #include "expr/extension/intarray/intarray.h"
+#include "expr/inverted/postfix.h"
 #include "expr/inverted/request.h"
 #include "expr/type_impl.h"
 
@@ -245,29 +246,12 @@ ex_intarray_matches(
 	return *top;
 }
 
-/* A chain of one operator becomes one node, which keeps the query shallow. */
-static struct ex_term_query
-combine_pair(
-    struct arena *a, enum ex_term_op op, const struct ex_term_query *pair)
-{
-	uint32_t n = pair->op == op ? pair->n_args : 1;
-	struct ex_term_query *args = NEW_N(a, struct ex_term_query, n + 1);
-
-	memcpy(args, pair->op == op ? pair->args : pair, n * sizeof *args);
-	args[n] = pair[1];
-	return ex_term_combine(op, args, n + 1);
-}
-
 struct ex_term_query
 ex_intarray_term_query(struct arena *a, struct val query, uint32_t column)
 {
-	const struct ex_term_query any = {.op = EX_TERM_ANY};
 	size_t n = query.u.s.len / NODE_BYTES;
-	struct ex_term_query *top;
+	struct ex_term_operand *top = NEW_N(a, struct ex_term_operand, n + 1);
 
-	if (n > EX_TERM_NODES_MAX / 2)
-		return any;
-	top = NEW_N(a, struct ex_term_query, n + 1);
 	for (size_t i = 0; i < n; i++) {
 		struct node node = node_at(query.u.s, i * NODE_BYTES);
 
@@ -275,14 +259,16 @@ ex_intarray_term_query(struct arena *a, struct val query, uint32_t column)
 			struct ex_term_set s = ex_term_set_new(a);
 
 			ex_intarray_add_term(&s, node.number);
-			*++top = ex_term_set_query(&s, EX_TERM_AND, column);
+			*++top = (struct ex_term_operand){
+			    .q = ex_term_set_query(&s, EX_TERM_AND, column)};
 		} else if (node.op == '!') {
-			*top = any;
+			*top = (struct ex_term_operand){.q.op = EX_TERM_ANY};
 		} else {
 			top--;
-			*top = combine_pair(
-			    a, node.op == '&' ? EX_TERM_AND : EX_TERM_OR, top);
+			ex_term_apply(a,
+			    node.op == '&' ? EX_TERM_AND : EX_TERM_OR, top,
+			    top[1]);
 		}
 	}
-	return *top;
+	return top->q;
 }

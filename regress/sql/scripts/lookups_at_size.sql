@@ -90,6 +90,57 @@ END $$;
 DROP TABLE ls_few;
 WITH u AS (UPDATE ls_t t SET other = -1 WHERE EXISTS (SELECT FROM (SELECT a, b FROM ls_t WHERE other >= 0 ORDER BY other LIMIT 3 FOR UPDATE SKIP LOCKED) s
     WHERE (s.a, s.b) = (t.a, t.b)) RETURNING code) SELECT * FROM u ORDER BY 1;
+-- Subqueries that become keys: with NULLs, duplicates, other types, and errors in rows that nothing needs.
+CREATE TABLE ls_keys AS SELECT nullif(g % 40, 7) a, nullif(g % 4, 3) b, g FROM generate_series(1, 120) g;
+CREATE TABLE ls_days (id int PRIMARY KEY, day date, at timestamp, zoned timestamptz, ratio float8, label varchar(9));
+SET timezone = 'Europe/Berlin';
+INSERT INTO ls_days SELECT g, date '2026-03-01' + g, t, t, g / 4.0, 'l' || g
+FROM generate_series(0, 2999) g, LATERAL (SELECT timestamp '2026-03-01' + g * interval '1 hour') s (t);
+CREATE INDEX ON ls_days (day);
+CREATE INDEX ON ls_days (at);
+CREATE INDEX ON ls_days (zoned);
+CREATE INDEX ON ls_days (ratio);
+CREATE INDEX ON ls_days (upper(label));
+ANALYZE ls_keys, ls_days;
+CREATE FUNCTION ls_both(relation text, condition text) RETURNS text LANGUAGE plpgsql AS $$
+DECLARE plain int; locked int;
+BEGIN
+    EXECUTE format('SELECT count(*) FROM %s t WHERE %s', relation, condition) INTO plain;
+    EXECUTE format('SELECT count(*) FROM (SELECT FROM %s t WHERE %s FOR UPDATE) s', relation, condition) INTO locked;
+    RETURN plain || ' ' || locked;
+END $$;
+SELECT n, ls_both('ls_t', c) FROM unnest(ARRAY[
+    '(a, b) IN (SELECT a, b FROM ls_keys ORDER BY g LIMIT 100)',
+    '(b, a) IN (SELECT b::bigint, a::numeric FROM ls_keys ORDER BY g LIMIT 100)',
+    '(a, b) IN (SELECT a, b FROM ls_keys ORDER BY g LIMIT 100) OR code = 900',
+    '((a, b) IN (SELECT a, b FROM ls_keys ORDER BY g LIMIT 100)) IS NULL',
+    '(a, b) IN (SELECT a * 4000000000, b FROM ls_keys LIMIT 100)',
+    'EXISTS (SELECT FROM (SELECT DISTINCT a + 1 x, b FROM ls_keys) k WHERE k.x = t.a AND k.b = t.b)',
+    'EXISTS (SELECT FROM (SELECT a FROM ls_keys WHERE g < 0 GROUP BY a) k WHERE k.a = t.code)',
+    'EXISTS (SELECT FROM generate_series(1, 3000, 2) k WHERE k = t.code) OR other = 14',
+    'code IN (SELECT generate_series(-70000, 9))',
+    'code = 5 OR b = 1 AND (code = 7 OR a > 0 AND (code = 8 OR code = 10))',
+    'code = 5 OR b = 1 AND (other = 49 OR tags @> ''{13}'')',
+    '(a, b) > (7, 1) AND (a, b) <= (9, 0) OR other = 7',
+    format('code IN (%s) AND b IN (0, 1)', ls_list('%s', ', ', 600)),
+    'CASE WHEN 1 = 1 THEN code >= (SELECT min(g) FROM ls_keys) AND code < (SELECT 9) END',
+    'NOT NOT (code < (SELECT 0) AND code > (SELECT 1 / (count(*) - 120) FROM ls_keys) + a * 0)']) WITH ORDINALITY u (c, n);
+SELECT count(*), count(t.a) FROM ls_keys k LEFT JOIN ls_t t ON t.code = k.g AND (t.a, t.b) IN (SELECT a, b FROM ls_keys ORDER BY g LIMIT 30);
+SELECT n, ls_both('ls_days', format(form, col, 'SELECT ' || val || ' FROM ls_keys')) FROM (VALUES
+    (1, 'day', 'timestamp ''2026-03-01'' + a * interval ''12 hours'''),
+    (2, 'day', 'timestamptz ''2026-03-20'' + a * interval ''12 hours'''),
+    (3, 'at', 'date ''2026-03-01'' + a'),
+    (4, 'at', 'CASE a WHEN 1 THEN date ''5000000-01-01'' WHEN 2 THEN ''infinity'' ELSE date ''2026-03-01'' + a END'),
+    (5, 'zoned + interval ''0''', 'timestamp ''2026-03-29'' + a * interval ''30 min'''),
+    (6, 'ratio', '(a / 8.0)::real'),
+    (7, 'upper(label::text)', '(''L'' || a)::name')) v (n, col, val),
+    unnest(ARRAY['%s IN (%s)', 'EXISTS (SELECT FROM (%2$s) k (x) WHERE x = %1$s)']) form ORDER BY 1;
+-- Two local times are one instant here, which must not double a row.
+SELECT id FROM ls_days WHERE zoned IN (SELECT timestamp '2026-03-29 02:00' + a * interval '1 hour' FROM ls_keys WHERE a < 2) ORDER BY 1;
+SELECT min(id), max(id), min(day), max(day), min(at), max(at), min(ratio), max(ratio), max(zoned) FROM ls_days;
+RESET timezone;
+DROP TABLE ls_keys, ls_days;
+DROP FUNCTION ls_both;
 -- Local times against instants, around changes of the clock. The sum hides the column from its index.
 -- PostgreSQL's own index misses rows there, so only its scan counts.
 CREATE TABLE ls_times (id int PRIMARY KEY, at timestamp, day date, zoned timestamptz);

@@ -2,21 +2,28 @@
 
 #include <math.h>
 
+#include "base/mutate.h"
 #include "sql/exec/batch/batch_int.h"
 #include "sql/exec/key_set.h"
 #include "sql/exec/row_key.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/goal.h"
+#include "sql/plan/methods.h"
 #include "sql/plan/path.h"
+#include "sql/plan/subquery.h"
 
 #define COST_RUN  (4 * SQL_COST_ROW_SENT) /* of one trial in a batch */
 #define KEY_BYTES 64.0
 #define REPEATS_MIN                                                            \
 	4.0 /* rows of a key, if the nodes are to drop duplicates              \
 	     */
-/* Limits of a list of keys, and the least rows of a table that it filters. */
-#define LIST_ROWS_MAX     1000u
-#define LIST_BYTES_MAX    (256u << 10)
-#define LIST_TRIPS_MAX    4.0
+/* A list of keys within these limits is always worth reading. */
+#define LIST_ROWS_MAX  1000u
+#define LIST_ROW_BYTES 256u
+#define LIST_TRIPS_MAX 4.0
+/* A longer one may cost this share of the scan that it saves. */
+#define LIST_SHARE_MAX 0.25
+/* The least rows of a table that a list filters. */
 #define FILTERED_ROWS_MIN 1000.0
 
 struct sql_hashed_exists {
@@ -29,7 +36,8 @@ struct sql_hashed_exists {
 	bool priced, failed;
 	struct sql_key_set *set;
 	bool listed;
-	struct val *list; /* of the only key; NULL: there is none */
+	bool has_list;
+	struct val **list; /* the rows of `query` */
 	uint32_t n_list;
 };
 
@@ -63,8 +71,8 @@ is_eligible(struct sql_exec *home, const struct sql_sub *sub)
 	struct sql_query q = *sub->query;
 
 	if (sub->kind != SQL_SUB_EXISTS || home->trial ||
-	    !sql_may_prefetch(home) || !q.from || !q.where ||
-	    sql_query_traits(home, &q) != SQL_READS_TABLE)
+	    sub->boundary->volatile_ || !sql_may_prefetch(home) || !q.from ||
+	    !q.where || sql_query_traits(home, &q) & ~(unsigned)SQL_READS_TABLE)
 		return false;
 	if (q.limit && !sql_expr_varies(home, q.limit)) {
 		const struct expr *n = sql_fold(home, q.limit);
@@ -72,14 +80,28 @@ is_eligible(struct sql_exec *home, const struct sql_sub *sub)
 		if (n->node == EX_CONST && !n->u.con.null && n->u.con.u.i > 0)
 			q.limit = NULL;
 	}
-	for (uint32_t i = 0; i < q.n_rels; i++)
-		if (q.rels[i]->kind != SQL_REL_TABLE || q.rels[i]->table->open)
+	return !sql_may_read_open_table(&q) && sql_query_is_simple(&q) &&
+	       !sql_tree_varies(home, q.from);
+}
+
+static bool
+reads_only_tables(const struct sql_query *q)
+{
+	for (uint32_t i = 0; i < q->n_rels; i++)
+		if (q->rels[i]->kind != SQL_REL_TABLE)
 			return false;
-	return sql_query_is_simple(&q) && !sql_tree_varies(home, q.from);
+	return true;
 }
 
 struct sql_hashed_exists *
 sql_hashed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
+{
+	return reads_only_tables(sub->query) ? sql_listed_exists_new(home, sub)
+					     : NULL;
+}
+
+struct sql_hashed_exists *
+sql_listed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
 {
 	struct expr *where = sub->query->where;
 	struct sql_hashed_exists *h;
@@ -265,66 +287,150 @@ sql_hashed_exists_test(struct sql_hashed_exists *h, struct arena *a,
 
 /* ---- the keys as a list ---- */
 
+struct allowance {
+	double cost;
+	uint32_t rows;
+};
+
+/* Returns the cost of reading q's only table under its other conditions. */
+static double
+cost_without_list(struct sql_exec *x, const struct sql_query *q)
+{
+	struct sql_operands all = sql_operands_of(x->arena, q->where, EX_AND);
+	struct sql_conjs others = {0};
+	struct sql_estimate e;
+
+	for (uint32_t i = 0; i < all.n; i++)
+		if (!sql_has_subquery(all.items[i]))
+			sql_split_and(
+			    x, q, sql_fold_condition(x, all.items[i]), &others);
+	sql_estimate_scan(x, q, q->rels[0], others.items, others.n, &e);
+	return fmod(e.cost, SQL_COST_DISABLED);
+}
+
+static struct allowance
+allowance_of(struct sql_exec *x, const struct sql_query *q,
+    const struct sql_rel *r, struct expr *column)
+{
+	double saved = q->n_rels == 1 && q->where && !q->limit &&
+			       sql_may_be_keyed(x, q, r, column) &&
+			       !mutate("long_exists_is_no_list")
+			   ? LIST_SHARE_MAX * cost_without_list(x, q)
+			   : 0;
+	double room = (double)sql_batch_memory(x) / LIST_ROW_BYTES;
+
+	return (struct allowance){
+	    fmax(saved, LIST_TRIPS_MAX * sql_round_trip_cost(x, r->table)),
+	    (uint32_t)fmax(LIST_ROWS_MAX,
+		fmin(saved / SQL_COST_ROW_SENT, fmin(room, SQL_POINTS_MAX)))};
+}
+
+/* Whether each run would compute the whole subquery of FROM anyway. */
+static bool
+is_same_for_all_runs(const struct sql_query *q)
+{
+	const struct sql_query *from =
+	    q->n_rels == 1 && q->rels[0]->kind == SQL_REL_QUERY
+		? q->rels[0]->query
+		: NULL;
+
+	return from && (from->limit || (from->grouped && !from->n_groups)) &&
+	       !mutate("batch_priced_whole");
+}
+
 static struct err *
-list_keys(
-    struct sql_hashed_exists *h, struct sql_exec *run, struct sql_node **plan)
+list_keys(struct sql_hashed_exists *h, struct sql_exec *run,
+    struct allowance most, struct sql_node **plan)
 {
 	struct arena *a = h->home->arena;
-	struct val *row, *list;
+	uint32_t cap = 0;
 	size_t bytes = 0;
+	struct val *row;
 
 	TRY(price(h, run));
-	if (h->cost >
-	    LIST_TRIPS_MAX * sql_round_trip_cost(run, h->query.rels[0]->table))
+	if (fmod(h->cost, SQL_COST_DISABLED) > most.cost &&
+	    !is_same_for_all_runs(&h->query))
 		return NULL;
 	TRY(sql_query_node(run, &h->query, plan));
-	list = NEW_N(a, struct val, LIST_ROWS_MAX);
 	for (;;) {
 		TRY(sql_pull(*plan, &row));
 		if (!row)
 			break;
-		bytes += sql_row_bytes(row, 1);
-		if (h->n_list == LIST_ROWS_MAX || bytes > LIST_BYTES_MAX)
+		bytes += sql_row_bytes(row, h->query.n_outs);
+		if (h->n_list == most.rows ||
+		    bytes > (size_t)most.rows * LIST_ROW_BYTES)
 			return NULL;
-		list[h->n_list++] = val_copy(a, row[0]);
+		h->list = arena_more(a, h->list, h->n_list, &cap, sizeof row);
+		h->list[h->n_list++] = sql_row_copy(a, row, h->query.n_outs);
 	}
-	h->list = list;
+	h->has_list = true;
 	return NULL;
 }
 
-struct expr *
-sql_exists_as_list(struct sql_hashed_exists *h, const struct sql_query *q,
-    const struct expr *call)
+static struct expr *
+list_of_key(
+    const struct sql_hashed_exists *h, uint32_t key, struct expr *column)
 {
-	struct expr *column = call->args[h->captures[0]], **args;
-	const struct sql_rel *r = sql_only_table(q, sql_rels_of(q, column));
 	struct arena *a = h->home->arena;
-	uint32_t n = 1;
+	struct expr **args = NEW_N(a, struct expr *, h->n_list + 1);
+	uint32_t n = 0;
 
-	if (h->query.n_outs > 1 || column->node != EX_COLUMN || !r ||
-	    r->table->open ||
-	    sql_table_rows(h->home, r->table) < FILTERED_ROWS_MIN)
-		return NULL;
-	if (!h->listed) {
-		struct sql_exec *run = sql_nested_open(h->home, NULL, NULL);
-		struct sql_node *plan = NULL;
-		struct err *e = list_keys(h, run, &plan);
-
-		h->listed = true;
-		/* An error is left to the runs that need those rows. */
-		if (sql_fetch_end(run, plan, e, &h->failed))
-			h->list = NULL;
-	}
-	if (!h->list)
-		return NULL;
-	args = NEW_N(a, struct expr *, h->n_list + 1);
-	args[0] = column;
+	args[n++] = column;
 	for (uint32_t i = 0; i < h->n_list; i++) {
-		struct val v = h->list[i];
+		struct val v = h->list[i][key];
 
 		if (sql_value_as(column->type, &v))
 			args[n++] = ex_const(a, v);
 	}
 	return n > 1 ? ex_op(a, EX_IN, EX_BOOL, args, n)
 		     : ex_const(a, val_bool(false));
+}
+
+/* Returns the table of a column that is worth a list, or NULL. */
+static const struct sql_rel *
+filtered_table(
+    struct sql_exec *x, const struct sql_query *q, const struct expr *column)
+{
+	const struct sql_rel *r = sql_only_table(q, sql_rels_of(q, column));
+
+	return column->node == EX_COLUMN && r && !r->table->open &&
+		       sql_table_rows(x, r->table) >= FILTERED_ROWS_MIN
+		   ? r
+		   : NULL;
+}
+
+/* An error is left to the runs that need those rows. */
+static void
+read_list(struct sql_hashed_exists *h, struct allowance most)
+{
+	struct sql_exec *run = sql_nested_open(h->home, NULL, NULL);
+	struct sql_node *plan = NULL;
+	struct err *e = list_keys(h, run, most, &plan);
+
+	h->listed = true;
+	if (sql_fetch_end(run, plan, e, &h->failed))
+		h->has_list = false;
+}
+
+struct expr *
+sql_exists_as_list(struct sql_hashed_exists *h, struct sql_exec *x,
+    const struct sql_query *q, struct expr *call)
+{
+	struct sql_operands all = {0};
+
+	if (!reads_only_tables(&h->query) && mutate("exists_lists_only_tables"))
+		return NULL;
+	for (uint32_t i = 0; i < h->query.n_outs; i++) {
+		struct expr *column = call->args[h->captures[i]];
+		const struct sql_rel *r = filtered_table(x, q, column);
+
+		if (r && !h->listed)
+			read_list(h, allowance_of(x, q, r, column));
+		if (r && h->has_list)
+			sql_operands_add(x->arena, &all,
+			    sql_fold_condition(x, list_of_key(h, i, column)));
+	}
+	if (all.n && h->query.n_outs > 1)
+		sql_operands_add(x->arena, &all, call);
+	return sql_operands_expr(x->arena, &all, EX_AND);
 }

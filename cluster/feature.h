@@ -353,5 +353,9 @@
 /* The row locks of a locking clause have CL_LOCK_ONLY, and notes of writes have
  * an intent. Workers know GW_TO_WRITE_LOCKED and users_get.searches. */
 #define CL_FEATURE_LOCKING_CLAUSES 12u
+/* CL_COND_PRESENT may have CL_PRESENT_UNLOCKED. */
+#define CL_FEATURE_KEPT_PARENTS 12u
+/* Nodes answer a table lock request with CL_LOCKS_IN_FLIGHT. */
+#define CL_FEATURE_WRITES_IN_FLIGHT 12u
 
 #endif

@@ -134,6 +134,10 @@ enum cl_cond_kind {
 	CL_COND_LOST = 14
 };
 
+/* As the argument of CL_COND_PRESENT: the condition ignores row locks and table
+ * locks, and only orders its commit with a removal of the key. */
+#define CL_PRESENT_UNLOCKED 1u
+
 /* The kind of letter that follows a catalog change. Its body is irrelevant: the
  * frame that carries it has the relay's catalog version. */
 #define CL_LETTER_CATALOG CL_MSG_PING

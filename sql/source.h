@@ -22,7 +22,9 @@ struct sql_row {
 	 * ex_program_get_row returns them. */
 	bool computed;
 	bool after_snapshot; /* a lock has returned a version newer than that */
-	enum cl_occupant occupant; /* of such a key, since the snapshot */
+	/* Of such a key, since the snapshot or sql_lock_req.read. A lock is not
+	 * kept for CL_OCCUPANT_OTHER. */
+	enum cl_occupant occupant;
 };
 
 /* In a transaction block, get can lock the rows that it reads. Of two that are
@@ -101,7 +103,9 @@ struct sql_lock_req {
 	enum sql_row_wait wait;
 	bool always; /* the lock is also wanted outside of transaction blocks */
 	bool relies; /* likewise, and the rows must be unchanged at COMMIT */
-	bool stays;  /* the rows must still exist at COMMIT */
+	/* The rows must still exist at COMMIT. Without a strength, COMMIT does
+	 * not wait for their locks either (CL_FEATURE_KEPT_PARENTS). */
+	bool stays;
 	/* With NOWAIT: a table lock is waited for, and only rows fail. */
 	bool awaits_table;
 	/* With `stays` or no lock: a row counts even if the snapshot lacks it.
@@ -121,6 +125,9 @@ struct sql_lock_req {
 	 * then releases the locks that it has taken. */
 	bool *busy;
 	uint64_t holder; /* SQL_ROW_AWAIT: its transaction's age; 0: any */
+	/* The newest of the versions in which the rows were read, or 0. The get
+	 * may then report the occupants of the keys since that version. */
+	cl_stamp read;
 };
 
 struct sql_get_req {
@@ -367,6 +374,9 @@ struct sql_source_ops {
 	/* Whether the statement sees uncommitted writes to the table, which a
 	 * program therefore cannot join to. May be NULL: it sees none. */
 	bool (*has_written)(struct sql_source *s, const struct cl_table *t);
+	/* Whether the transaction has written this row. May be NULL: no. */
+	bool (*wrote_row)(
+	    struct sql_source *s, const struct cl_table *t, struct str key);
 	/* Another number than the last time if others have, or may have,
 	 * written to the table in these places since. Not if the source lags.
 	 */

@@ -33,7 +33,8 @@ struct use {
 	struct access read, write, lock;
 	struct access change;  /* as `write`, but without mere row locks */
 	struct access removal; /* of referenced keys */
-	/* Of a partition, by statements that would lock or change its rows. */
+	/* Of a partition or a foreign key's child, by statements that would
+	 * lock or change its rows. */
 	struct access search, search_to_change;
 	uint64_t load_statement;   /* the last COPY */
 	uint64_t needed_statement; /* the last one that names it for its rows */
@@ -220,6 +221,20 @@ note_search(const struct gw_stmt *s, const struct cl_table *t, struct use *x)
 		(void)note_access(s->view->uses, &x->search);
 	if (mode == CL_ROW_EXCLUSIVE)
 		(void)note_access(s->view->uses, &x->search_to_change);
+}
+
+void
+gw_uses_search(const struct gw_stmt *s, const struct cl_table *t, bool changes)
+{
+	struct gw_uses *u = s->view ? s->view->uses : NULL;
+	struct use *x;
+
+	if (!u || cl_id_is_temp(t->id))
+		return;
+	x = use_of(u, cl_table_oid(t));
+	(void)note_access(u, &x->search);
+	if (changes)
+		(void)note_access(u, &x->search_to_change);
 }
 
 static void

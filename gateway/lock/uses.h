@@ -61,6 +61,10 @@ struct err *gw_uses_reach_write(const struct gw_stmt *s, struct arena *a,
  * may return an error for the statement to restart after a wait there. */
 struct err *gw_uses_reach_read(
     const struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* A foreign key's check, or its action if `changes`, searches the table for
+ * children. That conflicts with NOWAIT table locks even if it finds none. */
+void gw_uses_search(
+    const struct gw_stmt *s, const struct cl_table *t, bool changes);
 /* Returns the partition of that error once, and otherwise 0. */
 uint32_t gw_uses_take_gated(struct gw_uses *u);
 /* Returns whether the statement that has entered last opens a cursor. */

@@ -186,7 +186,8 @@ condition_of(
 		return (struct cl_cond){CL_COND_ABSENT, key, c->stamp};
 	if (c->cond == GW_IF_STAMP || (c->stamp && !lock_tokens(s, c, tokens)))
 		return (struct cl_cond){CL_COND_STAMP, key, c->stamp};
-	return (struct cl_cond){CL_COND_PRESENT, key, 0};
+	return (struct cl_cond){
+	    CL_COND_PRESENT, key, c->unlocked ? CL_PRESENT_UNLOCKED : 0};
 }
 
 static void
@@ -201,7 +202,9 @@ part_change(const struct gw_stmt *s, struct arena *a, struct gw_commit_part *p,
 		asks = false;
 	if (c->cond == GW_IF_STAMP && mutate("stamp_condition_forgotten"))
 		asks = false;
-	if (c->cond == GW_IF_PRESENT && mutate("parent_lock_forgotten"))
+	if (c->cond == GW_IF_PRESENT &&
+	    (mutate("parent_lock_forgotten") ||
+		(c->unlocked && mutate("kept_parent_forgotten"))))
 		asks = false;
 	p->relies |= c->cond == GW_IF_PRESENT;
 	if (asks) {
@@ -815,7 +818,7 @@ shards_changed(
 }
 
 /* Nothing was applied, and nothing is wrong with it: the tables are what they
- * were, in other groups or with other indexes. */
+ * were, in other groups or with other indexes. So are their children. */
 static bool
 has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t,
     uint64_t routed)
@@ -850,7 +853,7 @@ has_moved(struct gw_stmt *s, struct gw_commit *c, const struct gw_transact *t,
 		}
 		moved |= gw_part_moved(now, &p->msg);
 	}
-	c->moved = moved;
+	c->moved = moved || gw_fence_is_outdated(c->fence);
 	if (c->moved)
 		s->stale = false;
 	return c->moved;

@@ -173,6 +173,15 @@ check_not_replaced(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	return same ? NULL : gw_reads_changed(a);
 }
 
+static bool
+was_compared(const struct gw_overlay_source *os, const struct cl_table *t,
+    struct str key)
+{
+	const struct gw_row_change *c = gw_overlay_any(os->overlay, t->id, key);
+
+	return c && !c->unlocked;
+}
+
 static struct err *
 compare_parents(struct gw_overlay_source *os, struct arena *a,
     const struct sql_get_req *check, const struct str *keys, size_t n,
@@ -208,8 +217,7 @@ compare_parents(struct gw_overlay_source *os, struct arena *a,
 		if (!then[i] && check->lock.admits_newer)
 			continue;
 		found[at[i]] = then[i];
-		/* A parent in the write buffer has passed this check before. */
-		if (!then[i] || gw_overlay_any(os->overlay, t->id, changed[i]))
+		if (!then[i] || was_compared(os, t, changed[i]))
 			continue;
 		TRY(check_not_replaced(os->src.stmt, a, t, changed[i],
 		    old[i].stamp, rows[at[i]].stamp));

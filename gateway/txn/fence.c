@@ -239,6 +239,24 @@ gw_fence_bytes(const struct gw_fence *f)
 	return (size_t)f->n * LOOK_BYTES;
 }
 
+bool
+gw_fence_is_outdated(const struct gw_fence *f)
+{
+	for (uint32_t i = 0; f && i < f->n; i++) {
+		const struct cl_catalog *now =
+		    gw_view_now(f->stmt->view, f->stmt->worker);
+		const struct sql_foreign *k = f->items[i].k;
+		const struct cl_table *t = cl_catalog_table(now, k->child->id);
+		const struct cl_index *x =
+		    k->index ? cl_catalog_index(now, k->index->id) : NULL;
+
+		if (t && (t->version != k->child->version ||
+			     (k->index && (!x || x->state != CL_INDEX_PUBLIC))))
+			return true;
+	}
+	return false;
+}
+
 /* ---- looking ---- */
 
 /* Does the child, which refers to a key that goes, still refer to it when the

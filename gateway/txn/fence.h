@@ -37,6 +37,9 @@ struct err *gw_fence_add(
     struct gw_fence *f, const struct gw_row_change *c, bool *fenced);
 /* What looking for all these children takes, as if it was so many bytes. */
 size_t gw_fence_bytes(const struct gw_fence *f);
+/* Whether the definition of a child table has changed since gw_fence_new, so
+ * that a search may have been refused. `f` may be NULL. */
+bool gw_fence_is_outdated(const struct gw_fence *f);
 /* For gw_transact.look: fine when there are no such children. */
 struct err *gw_fence_look(void *fence, struct arena *a, bool *fine);
 

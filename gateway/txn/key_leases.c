@@ -111,9 +111,11 @@ suits(struct gw_stmt *s, const struct gw_commit_part *p)
 		keys += p->msg.conds[i].kind != CL_COND_LOCKED;
 	if (keys > KEYS_MAX)
 		return false;
-	/* A lease does not protect the unique values of a row. */
+	/* A lease does not protect the unique values of a row, and its request
+	 * waits for row locks. */
 	for (uint32_t i = 0; i < n; i++)
 		if (p->asked[i]->cond != GW_IF_PRESENT || p->asked[i]->stamp ||
+		    p->asked[i]->unlocked ||
 		    p->msg.conds[p->n_schemas + i].key.len > KEY_MAX ||
 		    !has_leases(s, p->asked[i]->table->t))
 			return false;

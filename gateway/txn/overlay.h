@@ -39,6 +39,7 @@ struct gw_row_change {
 	const struct gw_overlay_table *table;
 	struct str key; /* primary-key bytes */
 	enum gw_change_cond cond;
+	bool unlocked;    /* GW_IF_PRESENT, with CL_PRESENT_UNLOCKED */
 	cl_stamp stamp;   /* of GW_IF_STAMP; also see overwrite.h */
 	struct str value; /* the row to be, encoded; empty: it goes */
 	/* Nothing becomes of it: inserted and deleted again, or (GW_IF_STAMP,

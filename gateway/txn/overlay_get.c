@@ -77,11 +77,15 @@ get_unless_abandoned(const struct getting *g, struct sql_row *rows, bool *found)
 	struct sql_source *below = g->os->below;
 	struct gw_stmt *s = g->os->src.stmt;
 	const struct cl_table *t = g->what->table;
-	const struct sql_get_req what =
-	    gw_conflict_request(g->os, g->arena, g->what);
-	struct err *e =
-	    below->ops->get(below, g->arena, &what, g->keys, g->n, rows, found);
+	struct sql_get_req what = gw_conflict_request(g->os, g->arena, g->what);
+	struct err *e;
 
+	/* The stamp of a row that was read from the buffer is no version. */
+	for (size_t i = 0; what.lock.read && i < g->n; i++)
+		if (gw_overlay_find(g->os->view, t->id, g->keys[i]) ||
+		    gw_overlay_any(g->os->overlay, t->id, g->keys[i]))
+			what.lock.read = 0;
+	e = below->ops->get(below, g->arena, &what, g->keys, g->n, rows, found);
 	if (!e || !s->stale || !t->index || !t->index->deferrable ||
 	    !gw_entries_refused(s, s->catalog, t))
 		return e;
@@ -123,7 +127,7 @@ get_below(const struct getting *g)
 		assume_found(g, rows, found);
 	else
 		TRY(get_unless_abandoned(g, rows, found));
-	if (g->what->lock.stays)
+	if (g->what->lock.stays && g->what->lock.strength)
 		TRY(gw_conflict_parents(
 		    g->os, g->arena, g->what, g->keys, g->n, rows, found));
 	for (size_t i = 0; i < g->n; i++) {
@@ -132,12 +136,14 @@ get_below(const struct getting *g)
 			    g->os, g->arena, g->what->table, rows[i].stamp));
 		g->rows[g->at[i]] = rows[i];
 		g->found[g->at[i]] = found[i];
+		if (rows[i].occupant == CL_OCCUPANT_OTHER)
+			continue;
 		if (found[i] && relies(g) && !only_key)
 			TRY(gw_overlay_rely(g->os, g->arena, locked_table(g),
 			    &rows[i], g->what->lock.strength));
 		if (found[i] && (g->what->lock.stays || only_key))
-			TRY(gw_overlay_stays(g->os, g->arena, g->what->table,
-			    &rows[i], g->what->lock.stays));
+			TRY(gw_overlay_stays(
+			    g->os, g->arena, g->what, &rows[i]));
 	}
 	return NULL;
 }
@@ -177,12 +183,13 @@ static struct err *
 strengthen_locks(const struct getting *g, const struct str *asked)
 {
 	struct sql_source *cluster = g->os->cluster;
-	const struct sql_get_req what = {
+	struct sql_get_req what = {
 	    .table = locked_table(g), .lock = g->what->lock};
 	struct str *keys = NEW_N(g->arena, struct str, g->n_weak);
 	struct sql_row *rows = NEW_N(g->arena, struct sql_row, g->n_weak);
 	bool *locked = NEW_N(g->arena, bool, g->n_weak);
 
+	what.lock.read = 0;
 	for (size_t i = 0; i < g->n_weak; i++)
 		keys[i] = asked[g->weak[i]];
 	TRY(cluster->ops->get(

@@ -46,9 +46,9 @@ struct err *gw_overlay_rely(struct gw_overlay_source *os, struct arena *a,
     const struct cl_table *t, const struct sql_row *row,
     enum sql_row_lock lock);
 /* COMMIT is to ask whether the row is still there: as the parent of a new
- * child, or for FOR KEY SHARE. */
+ * child (`stays`), or for FOR KEY SHARE. */
 struct err *gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *t, const struct sql_row *row, bool for_child);
+    const struct sql_get_req *what, const struct sql_row *row);
 /* For a write that does not fit the overlay: 27000 if the reason is a statement
  * that ran inside this one. */
 struct err *gw_overlay_check_nested(const struct gw_overlay_source *os,

@@ -5,6 +5,7 @@
 #include "cluster/skip.h"
 #include "expr/inverted/terms.h"
 #include "expr/pushdown/program.h"
+#include "gateway/lock/uses.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_read.h"
 #include "gateway/txn/own_candidates.h"
@@ -215,6 +216,8 @@ gw_overlay_scan_open(struct sql_source *s, struct arena *a,
 
 	*out = NULL;
 	gw_stream_stop_for(os->overlay, what->read.table->id);
+	if (what->anywhere && os->rules.applied == GW_AT_COMMIT)
+		gw_uses_search(os->src.stmt, what->table, what->rewrites);
 	sc->os = os;
 	sc->arena = own;
 	sc->what = what;

@@ -131,9 +131,6 @@ gw_overlay_may_hide(const struct gw_overlay_source *os,
 static bool
 may_assume(const struct gw_overlay_source *os, const struct sql_ahead *next)
 {
-	for (uint32_t i = 0; i < next->n_parents; i++)
-		if (CL_KEY_PREFIX + next->parents[i].key.len > CL_KEY_MAX)
-			return false;
 	return next->retries && os->rules.applied == GW_AT_ITS_END &&
 	       !os->src.base.bit_by_bit && !os->wrote && !os->has_assumed &&
 	       !os->src.stmt->locks;
@@ -268,6 +265,13 @@ overlay_has_written(struct sql_source *s, const struct cl_table *t)
 		   STR_NONE) > 0;
 }
 
+static bool
+overlay_wrote_row(
+    struct sql_source *s, const struct cl_table *t, struct str key)
+{
+	return gw_overlay_get(gw_overlay_source_of(s)->overlay, t->id, key);
+}
+
 /* Each uncommitted write counts as a new row. */
 static uint64_t
 overlay_table_rows(struct sql_source *s, const struct cl_table *t)
@@ -324,6 +328,7 @@ static const struct sql_source_ops overlay_ops = {
     .term_statistics = gw_source_statistics,
     .runs_programs = overlay_runs_programs,
     .has_written = overlay_has_written,
+    .wrote_row = overlay_wrote_row,
     .follow = gw_source_follow,
     .lock_mark = gw_overlay_lock_mark,
     .unlock_since = gw_overlay_unlock_since,

@@ -722,11 +722,15 @@ parent_of(struct writing *wr, const struct cl_table *t,
 
 struct err *
 gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
-    const struct cl_table *t, const struct sql_row *row, bool for_child)
+    const struct sql_get_req *what, const struct sql_row *row)
 {
+	const struct cl_table *t = what->table;
+	const bool for_child = what->lock.stays;
 	struct writing wr = {.os = os, .arena = a};
-	struct gw_row_change c = {
-	    .key = row->key, .cond = GW_IF_PRESENT, .idle = true};
+	struct gw_row_change c = {.key = row->key,
+	    .cond = GW_IF_PRESENT,
+	    .unlocked = !what->lock.strength,
+	    .idle = true};
 	const struct gw_row_change *old =
 	    gw_overlay_any(os->overlay, t->id, row->key);
 
@@ -735,7 +739,8 @@ gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
 	/* What is asked of it already is as much. */
 	if (old &&
 	    (!old->idle || old->cond == GW_IF_STAMP ||
-		(old->cond == GW_IF_PRESENT && (old->stamp || !c.stamp))))
+		(old->cond == GW_IF_PRESENT && (old->stamp || !c.stamp) &&
+		    (c.unlocked || !old->unlocked))))
 		return NULL;
 	if (!for_child || gw_has_level(os->src.stmt, CL_FEATURE_LOCK_RULES))
 		c.table = gw_lock_only_table(os->src.stmt, os->overlay, t);

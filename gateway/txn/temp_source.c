@@ -236,6 +236,15 @@ route_has_written(struct sql_source *s, const struct cl_table *t)
 					   shared->ops->has_written(shared, t));
 }
 
+static bool
+route_wrote_row(struct sql_source *s, const struct cl_table *t, struct str key)
+{
+	struct sql_source *shared = router_of(s)->shared;
+
+	return !cl_id_is_temp(t->id) && shared->ops->wrote_row &&
+	       shared->ops->wrote_row(shared, t, key);
+}
+
 /* ---- writes ---- */
 
 static bool
@@ -417,6 +426,7 @@ static const struct sql_source_ops router_ops = {
     .term_statistics = route_statistics,
     .runs_programs = route_runs_programs,
     .has_written = route_has_written,
+    .wrote_row = route_wrote_row,
     .follow = gw_source_follow,
     .lock_mark = route_lock_mark,
     .unlock_since = route_unlock_since,

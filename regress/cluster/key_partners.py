@@ -258,6 +258,40 @@ def a_rewrite_starts_again_for_a_writer_that_changes_the_table():
     equal((locked.result(), writer.run("commit")), ([("",)], None))
 
 
+@claim
+def a_second_update_locks_the_parent_only_above_level_11():
+    for level, rows in ("11", [(1,), (2,)]), ("current", [(2,)]):
+        other = fresh()
+        Session(f"set skaidb.compatibility_level = '{level}'; begin; "
+                "update child set v = 1; update child set v = 2")
+        equal(other.run("select id from other order by id for update skip locked"),
+              rows, level)
+
+
+@claim
+def a_new_key_of_a_child_needs_a_parent_that_its_transaction_has_left():
+    owner = fresh()
+    owner.cur.execute("alter table child drop constraint fk, add foreign key (other) "
+                      "references other deferrable initially deferred")
+    delete, move = "delete from other where id = 1", "update child set id = id + 1"
+    for first, second in (delete, move), (move, delete):
+        equal(owner.run(f"begin; {first}; {second}; commit"), "23503", first)
+    equal(owner.run(f"begin; {delete}; {move}; insert into other values (1); commit"),
+          None)
+
+
+@claim
+def a_removal_of_a_parent_commits_while_the_index_of_its_children_is_replaced():
+    owner, deleter = fresh(), Session(gateway=0)
+    rebuilt = sessions.pool.submit(
+        lambda: {owner.run("reindex table concurrently child") for _ in range(100)})
+    while not rebuilt.done():
+        deleter.cur.execute("insert into other values (3, 0)")
+        deleter.cur.execute("begin; delete from other where id = 3")
+        equal(deleter.run("commit"), None)
+    equal(rebuilt.result(), {None})
+
+
 os.environ["SKAIDB_INSERT_BATCH"] = "256kB"
 cluster = Cluster(nodes=1, gateways=2)
 sessions = Sessions(cluster)

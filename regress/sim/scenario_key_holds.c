@@ -188,6 +188,64 @@ play_passed_deleter(struct script *s)
 	script_run(s, deleter, "COMMIT");
 }
 
+/* Holds the second gateway's scans, or with s->index set the nodes' replies. */
+static bool
+is_next_page(const struct script *s, const struct script_frame *f)
+{
+	return f->second_gateway &&
+	       (s->index ? f->from < SCRIPT_NODES
+			 : f->kind == CL_MSG_SCAN_INDEX ||
+			       f->kind == CL_MSG_READ_WITHIN);
+}
+
+/* Lets a search read one page at a time, and mostly moves the child to the
+ * other page in between. */
+static void
+move_during_searches(struct script *s, const struct script_session *deleter,
+    struct script_session *mover)
+{
+	s->held.when = is_next_page;
+	for (unsigned turn = 0; deleter->busy || mover->busy; turn++) {
+		s->index = 0;
+		client_sleep(s->client, 10 * MS);
+		if (deleter->busy && !mover->busy && turn < 8 &&
+		    rng_below(&s->client->rng, 8))
+			script_send(
+			    s, mover, "UPDATE child SET k = -k WHERE k <> 0");
+		for (unsigned ms = 0; mover->busy && ms < 100; ms++)
+			client_sleep(s->client, MS);
+		s->index = 1;
+		client_sleep(s->client, 10 * MS);
+	}
+	s->held.when = NULL;
+}
+
+/* A child that only changes its primary key does not lock its parent. */
+static void
+play_moving_child(struct script *s)
+{
+	struct script_session *mover = script_at_first_gateway(s);
+	struct script_session *deleter = script_session(s);
+
+	script_run(s, mover, "DROP TABLE IF EXISTS child, parent");
+	script_create(s, "parent", SCRIPT_FAST, 1);
+	script_run(s, mover,
+	    "CREATE TABLE child (k int, pad text, v int REFERENCES parent "
+	    "ON DELETE CASCADE, PRIMARY KEY (k, pad))");
+	for (unsigned i = 0; i < 6 && !s->abandoned; i++) {
+		script_run(s, mover,
+		    "INSERT INTO parent VALUES (2, 0); INSERT INTO child "
+		    "SELECT (g = 1)::int, repeat(md5(g::text), 30), 2 "
+		    "FROM generate_series(1, 100) g");
+		script_send(s, deleter, "DELETE FROM parent WHERE k = 2");
+		move_during_searches(s, deleter, mover);
+		script_await(s, deleter);
+		script_expect(s,
+		    script_run(s, NULL, "SELECT count(*) FROM child"), "0",
+		    "a moving child must go with its parent");
+	}
+}
+
 static void
 check(struct client *c)
 {
@@ -197,6 +255,7 @@ check(struct client *c)
 	script_insist(c, "other writers", play_other_writers, 3);
 	script_insist(c, "a stale child", play_stale_child, 3);
 	script_insist(c, "a passed deleter", play_passed_deleter, 3);
+	script_insist(c, "a moving child", play_moving_child, 3);
 }
 
 static void

@@ -16,7 +16,9 @@ enum sql_check_kind {
 	SQL_CHECK_PARENT,   /* the child row with this key needs its parent */
 	SQL_CHECK_CHILDREN, /* this parent key went, and must have no child */
 	SQL_CHECK_UNIQUE,   /* the row with this key needs its index entry */
-	SQL_CHECK_TRIGGER   /* an event; see deferred_trigger.h */
+	SQL_CHECK_TRIGGER,  /* an event; see deferred_trigger.h */
+	/* As SQL_CHECK_PARENT, but by sql_foreign_kept_parents. */
+	SQL_CHECK_KEPT_PARENT
 };
 
 struct sql_deferred_check {

@@ -67,7 +67,7 @@ read_rows(struct group *g, const struct cl_table *t, const uint32_t *ids,
 /* ---- foreign keys ---- */
 
 static struct err *
-check_parents(struct group *g, const struct sql_foreign *k)
+check_parents(struct group *g, const struct sql_foreign *k, bool kept)
 {
 	const struct val **rows = NEW_N(g->arena, const struct val *, g->n);
 	struct str *keys = NEW_N(g->arena, struct str, g->n);
@@ -91,7 +91,10 @@ check_parents(struct group *g, const struct sql_foreign *k)
 		has[i] = &found[n];
 		map_put(wanted, keys[n++], has[i]);
 	}
-	if (n)
+	if (n && kept)
+		TRY(sql_foreign_kept_parents(
+		    k, g->src, g->arena, keys, n, found));
+	else if (n)
 		TRY(sql_foreign_parents(k, g->src, g->arena, keys, n,
 		    !mutate("deferred_parent_unlocked"), found));
 	for (uint32_t i = 0; i < g->n; i++)
@@ -173,8 +176,9 @@ check_foreign(struct group *g, const struct sql_deferred_check *c)
 		if (!(o = cl_linked(catalog, CL_LINK_OID, c->constraint, &at)))
 			return NULL; /* it was dropped */
 	TRY(sql_foreign_open_in(g->arena, g->env, &o->u.foreign, &k));
-	return c->kind == SQL_CHECK_PARENT ? check_parents(g, k)
-					   : check_children(g, k);
+	return c->kind == SQL_CHECK_CHILDREN
+		   ? check_children(g, k)
+		   : check_parents(g, k, c->kind == SQL_CHECK_KEPT_PARENT);
 }
 
 /* ---- unique indexes ---- */

@@ -486,8 +486,9 @@ get_in_table(const struct sql_foreign *k, struct sql_source *src,
     uint32_t n, bool *found)
 {
 	what.table = k->key;
-	if (what.lock.stays && k->parent->partitioning.parent &&
-	    src->locks_rows && !src->repeatable)
+	if (what.lock.stays && what.lock.strength &&
+	    k->parent->partitioning.parent && src->locks_rows &&
+	    !src->repeatable)
 		TRY(lock_in_partition(k, src, a, &what, keys, n, found));
 	else
 		TRY(src->ops->get(src, a, &what, keys, n,
@@ -546,6 +547,17 @@ sql_foreign_parents(const struct sql_foreign *k, struct sql_source *src,
 	    .lock.stays = stays,
 	    .lock.admits_newer = k->routes != NULL,
 	    .lock.strength = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
+
+	return (k->routes ? get_in_partitions : get_in_table)(
+	    k, src, a, what, keys, n, found);
+}
+
+struct err *
+sql_foreign_kept_parents(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct str *keys, uint32_t n, bool *found)
+{
+	const struct sql_get_req what = {
+	    .fresh = true, .anywhere = true, .lock.stays = true};
 
 	return (k->routes ? get_in_partitions : get_in_table)(
 	    k, src, a, what, keys, n, found);

@@ -115,6 +115,11 @@ struct err *sql_children_any(const struct sql_foreign *k,
 struct err *sql_foreign_parents(const struct sql_foreign *k,
     struct sql_source *src, struct arena *a, const struct str *keys, uint32_t n,
     bool stays, bool *found);
+/* As with `stays`, but locks nothing. It is for the parents of children that
+ * only change their primary keys. */
+struct err *sql_foreign_kept_parents(const struct sql_foreign *k,
+    struct sql_source *src, struct arena *a, const struct str *keys, uint32_t n,
+    bool *found);
 /* For a foreign key with `equality`. Clears found[i] unless the parent of child
  * rows[i] also has equal columns. It skips rows whose flag is clear. */
 struct err *sql_foreign_recheck(const struct sql_foreign *k,

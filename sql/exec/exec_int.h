@@ -221,6 +221,7 @@ struct sql_edit {
 	bool met;      /* when it was written, somebody had a key of `on` */
 	bool done;     /* out */
 	bool cascaded; /* a foreign key's action makes it */
+	bool rewrites; /* its transaction wrote `old`; set for foreign keys */
 	/* With `leaves`: the other partition, and the new row in the layout of
 	 * this one. */
 	const struct cl_table *destination;

@@ -163,7 +163,7 @@ st_key_lease_serve(struct st_node *n, struct arena *a,
 	for (uint32_t i = 0; i < m->n_conds; i++)
 		if (m->conds[i].kind != CL_COND_SCHEMA &&
 		    m->conds[i].kind != CL_COND_LOCKED &&
-		    m->conds[i].kind != CL_COND_PRESENT)
+		    !st_cond_shares_row(&m->conds[i]))
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "malformed request for a key lease");
 	if (!st_prop_open(&p, catalog))

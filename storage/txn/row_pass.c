@@ -36,6 +36,12 @@ lock_of(const struct cl_write *w, bool backfill)
 		   : CL_ROW_UPDATE;
 }
 
+bool
+st_cond_shares_row(const struct cl_cond *c)
+{
+	return c->kind == CL_COND_PRESENT && c->arg != CL_PRESENT_UNLOCKED;
+}
+
 /* The rows that it writes, and the parents of such. */
 static uint32_t
 wants_of(const struct cl_propose *m, struct st_lock_want *wants)
@@ -44,7 +50,7 @@ wants_of(const struct cl_propose *m, struct st_lock_want *wants)
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < m->n_conds; i++)
-		if (m->conds[i].kind == CL_COND_PRESENT) {
+		if (st_cond_shares_row(&m->conds[i])) {
 			wants[n].lock = CL_ROW_KEY_SHARE;
 			wants[n++].key = m->conds[i].key;
 		} else if (m->conds[i].kind == CL_COND_UNSHARED) {

@@ -47,6 +47,8 @@ struct st_row_pass {
 	struct cond granted;
 	bool doomed; /* it has not passed, and fails for a lost lock */
 };
+/* Whether the condition counts as a KEY SHARE lock on its row. */
+bool st_cond_shares_row(const struct cl_cond *c);
 /* In a fiber: false at the deadline. Keys live until st_rowlocks_leave. */
 bool st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
     const struct cl_propose *m, uint64_t deadline_us);

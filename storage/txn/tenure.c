@@ -329,7 +329,7 @@ add_writer(struct st_tenure *t, const struct st_prop *p)
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		const struct cl_cond *c = &p->m->conds[i];
 
-		if (c->kind == CL_COND_PRESENT || c->kind == CL_COND_UNSHARED)
+		if (st_cond_shares_row(c) || c->kind == CL_COND_UNSHARED)
 			st_tenure_add_rival(t, hash_of_key(c->key), &p->rows.by,
 			    c->kind == CL_COND_PRESENT ? CL_ROW_KEY_SHARE
 						       : CL_ROW_UPDATE);

@@ -18,7 +18,9 @@ static bool
 stays_open(const struct gw_rewrite *r, const struct sql_deferred_check *c)
 {
 	if (c->kind != SQL_CHECK_UNIQUE)
-		return c->kind == SQL_CHECK_PARENT && r->computes;
+		return (c->kind == SQL_CHECK_PARENT ||
+			   c->kind == SQL_CHECK_KEPT_PARENT) &&
+		       r->computes;
 	return !r->reindexes || (r->reindexed && r->reindexed != c->constraint);
 }
 

@@ -4,11 +4,14 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "cluster/feature.h"
 #include "cluster/hierarchy.h"
+#include "cluster/key.h"
 #include "cluster/oid.h"
 #include "expr/index.h"
 #include "expr/table.h"
 #include "sql/bind/change.h"
+#include "sql/bind/compatibility.h"
 #include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/exec/constraint/ties_int.h"
@@ -154,6 +157,27 @@ open_all_down(struct sql_exec *x, struct sql_ties *ties, uint32_t n)
 	return NULL;
 }
 
+/* PostgreSQL checks the unchanged references of a row that its transaction has
+ * written before, and so locks their parents. Release 0.5.0 did not. */
+static bool
+checks_rewrites(const struct sql_exec *x, struct arena *a)
+{
+	return !sql_written_for(a, x->env, SQL_RELEASE_11);
+}
+
+/* Whether the statement's rows in t need no check, from either side. */
+static bool
+keeps_references(const struct sql_exec *x, const struct cl_table *t, bool up)
+{
+	struct sql_source *src = x->src;
+
+	if (!x->plan || !x->plan->keeps_references || x->planned ||
+	    src->bit_by_bit || t != x->plan->change->table)
+		return false;
+	return !up || !src->ops->has_written ||
+	       !src->ops->has_written(src, t) || !checks_rewrites(x, x->arena);
+}
+
 struct err *
 sql_ties_open(
     struct sql_exec *x, const struct cl_table *t, struct sql_ties **out)
@@ -180,8 +204,7 @@ sql_ties_open(
 	}
 	*out = ties = arena_dup(x->arena, &found, sizeof found);
 	/* The rows still have to be the versions that were read. */
-	if (x->plan && x->plan->keeps_references && !x->planned &&
-	    !x->src->bit_by_bit && t == x->plan->change->table)
+	if (keeps_references(x, t, up > 0))
 		return NULL;
 	ties->up = NEW_N(x->arena, struct sql_tie *, up + 1);
 	ties->down = NEW_N(x->arena, struct sql_tie *, down + 1);
@@ -276,7 +299,8 @@ sql_tie_defer(struct sql_exec *x, const struct sql_tie *t,
     enum sql_check_kind kind, struct str key)
 {
 	const struct sql_deferred_check check = {kind, oid_of(t->k->f),
-	    cl_table_oid(kind == SQL_CHECK_PARENT ? t->k->child : t->k->parent),
+	    cl_table_oid(
+		kind == SQL_CHECK_CHILDREN ? t->k->parent : t->k->child),
 	    key};
 
 	return sql_deferred_add(x->env->deferred, x->arena, &check);
@@ -297,13 +321,38 @@ refers_alike(
 	return true;
 }
 
+enum need { NEEDS_NOTHING, NEEDS_KEPT_PARENT, NEEDS_LOCKED_PARENT };
+
+/* A search for children can miss one that changes its primary key, so its
+ * commit has to meet the parent's removal. Only a parent that is found by a
+ * collation also relies on the lock (sql_children_unequal). */
+static enum need
+need_of(const struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
+    const struct sql_edit *e)
+{
+	const struct cl_cluster *cluster;
+
+	if (!e->old || !refers_alike(k, e->old, e->next))
+		return NEEDS_LOCKED_PARENT;
+	if (str_eq(e->key, e->next_key))
+		return e->rewrites && checks_rewrites(x, a)
+			   ? NEEDS_LOCKED_PARENT
+			   : NEEDS_NOTHING;
+	cluster = cl_catalog_cluster(x->env->catalog);
+	return e->rewrites || k->equality || k->loose || !cluster ||
+		       cluster->level < CL_FEATURE_KEPT_PARENTS
+		   ? NEEDS_LOCKED_PARENT
+		   : NEEDS_KEPT_PARENT;
+}
+
 static struct err *
 note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
     const struct sql_edit *e)
 {
 	struct arena *kept = x->family->arena;
-	struct sql_need *need;
 	struct str key, name;
+	enum need need;
+	uintptr_t at;
 
 	if (!e->next)
 		return NULL;
@@ -318,12 +367,14 @@ note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 	case SQL_REFERS:
 		break;
 	}
-	/* Under another key it is a new child to who looks for children. */
-	if (e->old && str_eq(e->key, e->next_key) &&
-	    refers_alike(t->k, e->old, e->next))
+	need = need_of(x, a, t->k, e);
+	if (need == NEEDS_NOTHING)
 		return NULL;
 	if (t->waits)
-		return sql_tie_defer(x, t, SQL_CHECK_PARENT, e->next_key);
+		return sql_tie_defer(x, t,
+		    need == NEEDS_KEPT_PARENT ? SQL_CHECK_KEPT_PARENT
+					      : SQL_CHECK_PARENT,
+		    e->next_key);
 	TRY(sql_foreign_of_child(a, t->k, e->next, &key));
 	name = key;
 	if (t->k->equality) {
@@ -334,15 +385,17 @@ note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 		TRY(sql_foreign_spelling(a, t->k, e->next, t->k->at, &b));
 		name = buf_view(&b);
 	}
-	if (map_get(t->needed, name))
+	at = (uintptr_t)map_get(t->needed, name);
+	if (at) {
+		t->needs[at - 1].kept &= need == NEEDS_KEPT_PARENT;
 		return NULL;
+	}
 	key = arena_str(kept, key);
-	map_put(t->needed, name, t);
 	t->needs = arena_more(kept, t->needs, t->n, &t->cap, sizeof *t->needs);
-	need = &t->needs[t->n++];
-	*need = (struct sql_need){key,
+	t->needs[t->n++] = (struct sql_need){key,
 	    sql_row_copy(kept, e->next, t->k->child->n_columns),
-	    x->family->n_needs++};
+	    x->family->n_needs++, need == NEEDS_KEPT_PARENT};
+	map_put(t->needed, name, (void *)(uintptr_t)t->n);
 	return sql_work_check(x);
 }
 
@@ -539,11 +592,12 @@ sql_ties_only_need(const struct sql_ties *ties, struct arena *a,
 }
 
 /* Returns false if the row cannot have a parent. *key is empty if the statement
- * looks up none, as in note_up. */
+ * locks none, as in note_up. */
 static bool
-parent_of(struct arena *a, const struct sql_tie *t, const struct sql_edit *e,
-    struct str *key)
+parent_of(const struct sql_exec *x, struct arena *a, const struct sql_tie *t,
+    const struct sql_edit *e, struct str *key)
 {
+	enum need need;
 	enum sql_refers refers = e->done && e->next && !t->waits
 				     ? sql_foreign_refers(t->k, e->next)
 				     : SQL_REFERS_NOT;
@@ -551,15 +605,21 @@ parent_of(struct arena *a, const struct sql_tie *t, const struct sql_edit *e,
 	*key = STR_NONE;
 	if (refers != SQL_REFERS)
 		return refers == SQL_REFERS_NOT;
-	if (e->old && str_eq(e->key, e->next_key) &&
-	    refers_alike(t->k, e->old, e->next))
+	need = need_of(x, a, t->k, e);
+	if (need == NEEDS_NOTHING)
 		return true;
-	return !sql_foreign_of_child(a, t->k, e->next, key) && key->len;
+	if (sql_foreign_of_child(a, t->k, e->next, key) || !key->len ||
+	    CL_KEY_PREFIX + key->len > CL_KEY_MAX)
+		return false;
+	if (need == NEEDS_KEPT_PARENT)
+		*key = STR_NONE;
+	return true;
 }
 
 bool
-sql_ties_parents(const struct sql_ties *ties, struct arena *a,
-    struct sql_edit *const *es, uint32_t n, struct sql_ahead *out)
+sql_ties_parents(const struct sql_exec *x, const struct sql_ties *ties,
+    struct arena *a, struct sql_edit *const *es, uint32_t n,
+    struct sql_ahead *out)
 {
 	uint32_t cap = 0;
 
@@ -570,7 +630,7 @@ sql_ties_parents(const struct sql_ties *ties, struct arena *a,
 			const struct sql_foreign *in = ties->up[k]->k;
 
 			if (in->equality || in->loose ||
-			    !parent_of(a, ties->up[k], es[i], &key))
+			    !parent_of(x, a, ties->up[k], es[i], &key))
 				return false;
 			if (!key.len || str_eq(key, last))
 				continue;

@@ -28,6 +28,27 @@ is_needed(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 		   : NULL;
 }
 
+/* Looks up the parents of those of n needs that are `kept`, or of the others.
+ */
+static struct err *
+find_parents(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
+    const struct sql_need *needs, uint32_t n, bool kept, bool *found)
+{
+	struct str *keys = NEW_N(a, struct str, n + 1);
+	bool *there = NEW_N(a, bool, n + 1);
+	uint32_t count = 0;
+
+	for (uint32_t i = 0; i < n; i++)
+		if (needs[i].kept == kept)
+			keys[count++] = needs[i].key;
+	TRY(kept ? sql_foreign_kept_parents(k, x->src, a, keys, count, there)
+		 : sql_foreign_parents(k, x->src, a, keys, count, true, there));
+	while (n-- > 0)
+		if (needs[n].kept == kept)
+			found[n] = there[--count];
+	return NULL;
+}
+
 /* Of the next needs, as many as are looked for at once: the first that is not
  * met.  Nobody meets one without a key, and those behind it do not matter. */
 static struct err *
@@ -35,14 +56,15 @@ first_of_batch(struct sql_exec *x, const struct sql_tie *t, struct arena *a,
     uint32_t from, const struct sql_need **out)
 {
 	const struct sql_need *needs = &t->needs[from];
-	struct str *keys = NEW_N(a, struct str, SQL_GET_BATCH);
 	bool *found = NEW_N(a, bool, SQL_GET_BATCH);
-	uint32_t n = 0, left = t->n - from;
+	uint32_t n = 0, left = t->n - from, kept = 0;
 
 	for (; n < left && n < SQL_GET_BATCH && needs[n].key.len; n++)
-		keys[n] = needs[n].key;
-	if (n)
-		TRY(sql_foreign_parents(t->k, x->src, a, keys, n, true, found));
+		kept += needs[n].kept;
+	if (kept < n)
+		TRY(find_parents(x, t->k, a, needs, n, false, found));
+	if (kept)
+		TRY(find_parents(x, t->k, a, needs, n, true, found));
 	if (t->k->equality) {
 		const struct val **rows = NEW_N(a, const struct val *, n + 1);
 
@@ -54,7 +76,7 @@ first_of_batch(struct sql_exec *x, const struct sql_tie *t, struct arena *a,
 		bool needed = false;
 
 		if (!found[i])
-			TRY(is_needed(x, t->k, a, &keys[i], &needed));
+			TRY(is_needed(x, t->k, a, &needs[i].key, &needed));
 		if (needed)
 			*out = &needs[i];
 	}

@@ -12,6 +12,7 @@ struct sql_need {
 	struct str key;
 	const struct val *row; /* the first of them */
 	uint64_t seq;
+	bool kept; /* all of them have only changed their primary keys */
 };
 
 /* A foreign key that the statement has met, from either side. */
@@ -24,7 +25,7 @@ struct sql_tie {
 	uint64_t events_end; /* of the AFTER events that its actions queued */
 	struct sql_need *needs;
 	uint32_t n, cap;
-	struct map *needed;
+	struct map *needed; /* positions in `needs`, from 1 */
 	/* The first row that the statement made refer to a key, by that key;
 	 * see note_reference. NULL: none. */
 	struct map *references;
@@ -117,10 +118,11 @@ struct err *sql_tie_defer(struct sql_exec *x, const struct sql_tie *t,
  * are written: the rows give up no key, and cannot be parents of each other. */
 bool sql_ties_only_need(const struct sql_ties *ties, struct arena *a,
     struct sql_edit *const *es, uint32_t n);
-/* Adds the parents that the statement will look up for the edits that are done.
+/* Adds the parents that the statement will lock for the edits that are done.
  * Returns false if one of the rows cannot have a parent. */
-bool sql_ties_parents(const struct sql_ties *ties, struct arena *a,
-    struct sql_edit *const *es, uint32_t n, struct sql_ahead *out);
+bool sql_ties_parents(const struct sql_exec *x, const struct sql_ties *ties,
+    struct arena *a, struct sql_edit *const *es, uint32_t n,
+    struct sql_ahead *out);
 
 /* ---- check_order.c ---- */
 /* Follows the noting of e, which has added the needs from `first` on. */

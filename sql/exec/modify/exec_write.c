@@ -240,11 +240,15 @@ add_edit(
     struct writing *wr, struct sql_edit *e, const struct sql_unique_row *was)
 {
 	struct sql_unique_row is = {.vals = e->next, .key = e->next_key};
+	struct sql_source *src = wr->x->src;
 	struct sql_writes ws = {0};
 
 	if (wr->unique)
 		TRY(sql_unique_writes(wr->unique, wr->arena, was, &is, &ws));
 	e->met = false;
+	e->rewrites = e->old && e->next && wr->ties && wr->ties->n_up &&
+		      src->ops->wrote_row &&
+		      src->ops->wrote_row(src, wr->table, e->key);
 	e->done = !(e->on && meets_other(wr, e, &ws));
 	if (!e->done)
 		return NULL;
@@ -343,9 +347,9 @@ announce(struct writing *wr, struct sql_edit *const *es, uint32_t n, bool last,
 	if (!src->ops->ahead)
 		return;
 	if (last && wr->ties)
-		next.retries =
-		    sql_ties_parents(wr->ties, wr->arena, es, n, &next) &&
-		    retries;
+		next.retries = sql_ties_parents(
+				   wr->x, wr->ties, wr->arena, es, n, &next) &&
+			       retries;
 	src->ops->ahead(src, wr->arena, &next);
 }
 
@@ -505,7 +509,7 @@ sql_foresee_writes(struct sql_exec *x, const struct cl_table *t,
 	if (changed_of(x, t, &c) || c->computed || foresee(&wr, es, n, out))
 		return false;
 	if (last && wr.ties)
-		(void)sql_ties_parents(wr.ties, a, es, n, out);
+		(void)sql_ties_parents(x, wr.ties, a, es, n, out);
 	return true;
 }
 

@@ -1,7 +1,7 @@
 /* Rows by their keys: each is asked of the node that is thought to lead its
  * group, until all have answered. A get that may wait locks its rows in the
  * order of their keys. */
-#include "gateway/kv/source_int.h"
+#include "gateway/kv/source_get.h"
 
 #include "base/metrics.h"
 #include "base/mutate.h"
@@ -10,7 +10,6 @@
 #include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/conflicts.h"
 #include "gateway/kv/early_rows.h"
-#include "gateway/kv/key_share.h"
 #include "gateway/kv/parallel.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/retained.h"
@@ -56,37 +55,8 @@ struct want {
 /* For so many rows it pays to map the columns once. */
 #define READER_ROWS_MIN 32u
 
-struct get {
-	struct gw_source *src;
-	struct arena *arena; /* of the results */
-	const struct sql_get_req *what;
-	const struct str *keys;
-	size_t n;
-	struct sql_row *rows;
-	bool *found;
-	const cl_stamp *since; /* by key, for a read of occupants; or NULL */
-
-	struct gw_rowlocks *locks; /* NULL: rows are only read */
-	bool *busy;                /* as in sql_lock_req */
-	uint64_t lock_until_us;    /* by lock_timeout */
-	uint64_t blocked_us; /* when its wait for locked rows began, or 0 */
-	/* NOWAIT concerns only rows. After a table lock has refused it, the
-	 * request waits for that as SKIP LOCKED does, and is then repeated. */
-	bool awaits_table;
-	struct gw_as_of as_of;
-	struct want *wants;
-	size_t left;
-	struct cond wake;
-	struct batch **batches;
-	uint32_t n_batches, cap_batches;
-	/* The member that this round looked up last, if `peer` is set. */
-	uint32_t member;
-	struct gw_peer *peer;
-	const char *why; /* the last thing that went wrong */
-};
-
 static struct batch *
-get_batch(struct get *g, struct arena *a, struct gw_peer *peer)
+get_batch(struct gw_get *g, struct arena *a, struct gw_peer *peer)
 {
 	uint32_t max = g->src->stmt->worker->conf->read_points;
 	struct batch *b;
@@ -111,7 +81,7 @@ get_batch(struct get *g, struct arena *a, struct gw_peer *peer)
 }
 
 static void
-get_why(struct get *g, uint32_t member, const char *why)
+get_why(struct gw_get *g, uint32_t member, const char *why)
 {
 	if (why)
 		g->why = gw_stmt_at_node(g->arena, member, why);
@@ -120,7 +90,7 @@ get_why(struct get *g, uint32_t member, const char *why)
 /* The member whose turn it is for key i, passing over those that are known to
  * be away; NULL, and the key pauses, when none is left. */
 static struct gw_peer *
-get_aim(struct get *g, size_t i, const struct gw_route *to)
+get_aim(struct gw_get *g, size_t i, const struct gw_route *to)
 {
 	struct gw_worker *w = g->src->stmt->worker;
 	const struct cl_catalog *now = gw_catalog_now(w->catalog);
@@ -145,7 +115,7 @@ get_aim(struct get *g, size_t i, const struct gw_route *to)
 }
 
 static void
-batch_wait(const struct get *g, struct batch *b, const struct gw_aim *aim)
+batch_wait(const struct gw_get *g, struct batch *b, const struct gw_aim *aim)
 {
 	uint64_t us = g->src->stmt->worker->conf->answer_us
 		      << (aim->rounds < 3 ? aim->rounds : 3);
@@ -156,7 +126,7 @@ batch_wait(const struct get *g, struct batch *b, const struct gw_aim *aim)
 
 /* Puts key i into the batch of the node that serves it. */
 static void
-get_route(struct get *g, struct arena *a, size_t i)
+get_route(struct gw_get *g, struct arena *a, size_t i)
 {
 	struct gw_peer *peer;
 	struct gw_route to;
@@ -187,8 +157,8 @@ get_route(struct get *g, struct arena *a, size_t i)
 
 /* The group of the batch's k-th key by now. */
 static bool
-batch_group(
-    const struct get *g, const struct batch *b, uint32_t k, struct gw_route *to)
+batch_group(const struct gw_get *g, const struct batch *b, uint32_t k,
+    struct gw_route *to)
 {
 	return gw_route_slot(gw_catalog_now(g->src->stmt->worker->catalog),
 	    b->msg.points[k].placement, b->msg.points[k].slot, to);
@@ -196,7 +166,7 @@ batch_group(
 
 /* Returns a reader for n rows, or NULL. */
 static const struct ex_reader *
-reader_for(const struct get *g, size_t n)
+reader_for(const struct gw_get *g, size_t n)
 {
 	const struct sql_get_req *what = g->what;
 
@@ -233,16 +203,9 @@ any_history_lost(const struct batch *b, const struct cl_rows *in)
 	return false;
 }
 
-static bool
-keeps_locks(const struct get *g)
-{
-	return g->locks && g->what->lock.wait != SQL_ROW_PEEK &&
-	       g->what->lock.wait != SQL_ROW_AWAIT;
-}
-
 /* A node may answer only the first points, when rows are large. */
 static struct err *
-get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
+get_take(struct gw_get *g, const struct batch *b, const struct cl_rows *in)
 {
 	struct gw_leaders *l = g->src->stmt->worker->leaders;
 	const struct ex_reader *reader;
@@ -274,7 +237,7 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 			b->msg.points[r].slot != b->msg.points[r - 1].slot) &&
 		    batch_group(g, b, r, &to))
 			gw_aim_served(&g->wants[i].aim, l, &to);
-		if (keeps_locks(g) &&
+		if (gw_get_keeps_locks(g) &&
 		    (g->found[i] ||
 			(b->lock.mode & CL_LOCK_MODE_MASK) == CL_LOCK_WAIT)) {
 			gw_rowlocks_have(g->locks, g->what->table, g->keys[i],
@@ -286,7 +249,7 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 		g->wants[i].done = true;
 		g->left--;
 	}
-	if (any_history_lost(b, in))
+	if (!g->what->lock.read && any_history_lost(b, in))
 		return sql_vanished_error(g->arena, true);
 	if (!g->locks || !g->src->barred)
 		return NULL;
@@ -296,7 +259,7 @@ get_take(struct get *g, const struct batch *b, const struct cl_rows *in)
 
 /* The refusal says that the batch's k-th group is led elsewhere. */
 static bool
-batch_listed(const struct get *g, const struct batch *b, uint32_t k)
+batch_listed(const struct gw_get *g, const struct batch *b, uint32_t k)
 {
 	const struct cl_rows *in = b->call.reply;
 	struct gw_route to;
@@ -309,7 +272,7 @@ batch_listed(const struct get *g, const struct batch *b, uint32_t k)
 /* The node did not serve the k-th key: where that one goes next. `listed`: its
  * refusal names groups of this batch. */
 static void
-get_missed(struct get *g, const struct batch *b, uint32_t k, bool listed)
+get_missed(struct gw_get *g, const struct batch *b, uint32_t k, bool listed)
 {
 	struct gw_leaders *l = g->src->stmt->worker->leaders;
 	const struct cl_rows *in = b->call.reply;
@@ -334,7 +297,7 @@ get_missed(struct get *g, const struct batch *b, uint32_t k, bool listed)
 }
 
 static void
-get_missed_all(struct get *g, const struct batch *b)
+get_missed_all(struct gw_get *g, const struct batch *b)
 {
 	bool listed = false;
 
@@ -345,7 +308,7 @@ get_missed_all(struct get *g, const struct batch *b)
 }
 
 static void
-get_trace(const struct get *g, const struct batch *b)
+get_trace(const struct gw_get *g, const struct batch *b)
 {
 	uint16_t slot = b->msg.points[0].slot;
 	struct gw_span span = {.call = &b->call,
@@ -364,7 +327,7 @@ get_trace(const struct get *g, const struct batch *b)
 }
 
 static uint64_t
-batch_deadline(const struct get *g, const struct batch *b)
+batch_deadline(const struct gw_get *g, const struct batch *b)
 {
 	uint64_t deadline = g->src->stmt->deadline_us;
 
@@ -374,7 +337,7 @@ batch_deadline(const struct get *g, const struct batch *b)
 }
 
 static bool
-refuses_waits(const struct get *g)
+refuses_waits(const struct gw_get *g)
 {
 	return g->what->lock.wait == SQL_ROW_NOWAIT && !g->awaits_table;
 }
@@ -382,7 +345,7 @@ refuses_waits(const struct get *g)
 /* Returns whether the reply only ends a wait for a table lock. */
 static bool
 passes_table_lock(
-    struct get *g, const struct batch *b, const struct cl_rows *in)
+    struct gw_get *g, const struct batch *b, const struct cl_rows *in)
 {
 	bool waited = (b->lock.mode & CL_LOCK_MODE_MASK) == CL_LOCK_SKIP;
 
@@ -397,7 +360,7 @@ passes_table_lock(
 /* Others have locked one of the rows, until the wait was over: NULL when it may
  * go on. The holder is alive, be it idle: waiting for it is progress. */
 static struct err *
-get_locked(struct get *g, enum cl_refusal why)
+get_locked(struct gw_get *g, enum cl_refusal why)
 {
 	struct gw_stmt *stmt = g->src->stmt;
 	struct str table = g->what->table->name;
@@ -423,7 +386,7 @@ get_locked(struct get *g, enum cl_refusal why)
 /* Only the node knows whether a lock request waits. One that is slow to answer
  * is reported as waiting. */
 static enum gw_result
-batch_await(const struct get *g, struct batch *b)
+batch_await(const struct gw_get *g, struct batch *b)
 {
 	struct gw_ops *ops = g->src->stmt->ops;
 	uint64_t deadline = batch_deadline(g, b), slow = b->sent_us + SLOW_US;
@@ -442,7 +405,7 @@ batch_await(const struct get *g, struct batch *b)
 }
 
 static struct err *
-get_answer(struct get *g, struct batch *b)
+get_answer(struct gw_get *g, struct batch *b)
 {
 	struct gw_stmt *stmt = g->src->stmt;
 	enum gw_result r = batch_await(g, b);
@@ -503,7 +466,7 @@ get_answer(struct get *g, struct batch *b)
 /* Whether the transaction would gain nothing by waiting for a row that has
  * changed since its snapshot. */
 static bool
-needs_same_row(const struct get *g)
+needs_same_row(const struct gw_get *g)
 {
 	const struct gw_stmt *s = g->src->stmt;
 	const struct sql_get_req *what = g->what;
@@ -520,7 +483,7 @@ needs_same_row(const struct get *g)
 /* Who has the row may be idle for long. That somebody waits is no failure of
  * the cluster: the node says so before the gateway would take it for one. */
 static uint64_t
-lock_wait_us(const struct get *g, uint64_t now)
+lock_wait_us(const struct gw_get *g, uint64_t now)
 {
 	const struct gw_stmt *s = g->src->stmt;
 	uint64_t until = g->lock_until_us;
@@ -555,7 +518,7 @@ static const uint8_t lock_modes[] = {
  * its key would block the next INSERT. For several rows the node needs a second
  * read to avoid that, which pays only once the transaction has waited. */
 static uint8_t
-lock_mode(const struct get *g, const struct batch *b)
+lock_mode(const struct gw_get *g, const struct batch *b)
 {
 	if (g->what->lock.wait == SQL_ROW_WAIT && g->what->untouched &&
 	    (b->msg.n_points == 1 ||
@@ -565,7 +528,7 @@ lock_mode(const struct get *g, const struct batch *b)
 }
 
 static uint8_t
-lock_flags(const struct get *g)
+lock_flags(const struct gw_get *g)
 {
 	bool for_update = g->what->lock.relies && g->what->untouched;
 
@@ -576,7 +539,7 @@ lock_flags(const struct get *g)
 }
 
 static void
-batch_as_of(const struct get *g, struct cl_read *m)
+batch_as_of(const struct gw_get *g, struct cl_read *m)
 {
 	int slot = m->points[0].slot;
 	struct gw_as_of as_of;
@@ -592,7 +555,7 @@ batch_as_of(const struct get *g, struct cl_read *m)
 }
 
 static void
-batch_since(const struct get *g, struct batch *b)
+batch_since(const struct gw_get *g, struct batch *b)
 {
 	b->msg.n_since = b->msg.n_points;
 	b->msg.since = NEW_N(g->arena, struct cl_point_time, b->msg.n_since);
@@ -602,7 +565,7 @@ batch_since(const struct get *g, struct batch *b)
 
 /* Whether a statement at READ COMMITTED locks rows that it has not read. */
 static bool
-wants_occupants(const struct get *g)
+wants_occupants(const struct gw_get *g)
 {
 	const struct gw_stmt *s = g->src->stmt;
 
@@ -611,8 +574,21 @@ wants_occupants(const struct get *g)
 	       gw_has_level(s, CL_FEATURE_OCCUPANTS);
 }
 
+/* Returns the time at which the keys had the rows that are to be locked, or 0.
+ */
+static cl_stamp
+occupied_at(const struct gw_get *g)
+{
+	const struct gw_stmt *s = g->src->stmt;
+	const struct sql_lock_req *lock = &g->what->lock;
+
+	if (!lock->read)
+		return wants_occupants(g) ? s->snapshot->kept.stamp : 0;
+	return gw_has_level(s, CL_FEATURE_OCCUPANTS) ? lock->read : 0;
+}
+
 static void
-batch_send(struct get *g, struct batch *b)
+batch_send(struct gw_get *g, struct batch *b)
 {
 	const struct gw_ops *ops = g->src->stmt->ops;
 
@@ -653,8 +629,7 @@ batch_send(struct get *g, struct batch *b)
 			   gw_has_level(g->src->stmt, CL_FEATURE_LOCK_RULES);
 	if (needs_same_row(g))
 		b->lock.snapshot = g->src->stmt->snapshot->kept.stamp;
-	if (wants_occupants(g))
-		b->lock.since = g->src->stmt->snapshot->kept.stamp;
+	b->lock.since = occupied_at(g);
 	if (g->what->lock.wait != SQL_ROW_PEEK)
 		gw_rowlocks_at(g->locks, b->member);
 	gw_call_begin(b->peer, &b->call, CL_MSG_LOCK, &b->lock);
@@ -662,7 +637,7 @@ batch_send(struct get *g, struct batch *b)
 
 /* Asks for everything still missing that does not pause, once. */
 static struct err *
-get_round(struct get *g, struct arena *a)
+get_round(struct gw_get *g, struct arena *a)
 {
 	struct err *e = NULL;
 
@@ -689,7 +664,7 @@ get_round(struct get *g, struct arena *a)
 
 /* Waits for a group that has no majority? */
 static bool
-get_away(struct get *g)
+get_away(struct gw_get *g)
 {
 	struct gw_stmt *s = g->src->stmt;
 	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
@@ -707,7 +682,7 @@ get_away(struct get *g)
 /* Before the next round: NULL when it may begin. At once, as long as there is a
  * key that another node may serve. */
 static struct err *
-get_pause(struct get *g)
+get_pause(struct gw_get *g)
 {
 	struct gw_stmt *stmt = g->src->stmt;
 	unsigned pace = 1;
@@ -758,7 +733,7 @@ gw_source_unlock_since(struct sql_source *s, struct sql_lock_mark mark)
 }
 
 static void
-get_begin(struct get *g)
+get_begin(struct gw_get *g)
 {
 	struct gw_stmt *stmt = g->src->stmt;
 	struct world *w = stmt->worker->world;
@@ -776,7 +751,7 @@ get_begin(struct get *g)
 }
 
 static struct err *
-take_retained(struct get *g)
+take_retained(struct gw_get *g)
 {
 	struct gw_retained_rows *retained =
 	    gw_retained_for_get(g->src, &g->what->read, g->as_of.snapshot);
@@ -801,7 +776,7 @@ take_retained(struct get *g)
 }
 
 static struct err *
-take_early(struct get *g)
+take_early(struct gw_get *g)
 {
 	struct gw_row_in row = {
 	    &g->what->read, g->keys[0], .filter = g->what->filter};
@@ -814,50 +789,10 @@ take_early(struct get *g)
 	return gw_source_row(g->src, g->arena, &row, g->rows, g->found);
 }
 
-static struct err *
-concurrent_update(const struct get *g)
-{
-	if (g->busy && keeps_locks(g))
-		*g->busy = true;
-	return err_hint(
-	    ERR(g->arena, ERRCODE_SERIALIZATION_FAILURE,
-		"could not serialize access due to concurrent update"),
-	    "Nothing was applied. Retry the transaction.");
-}
-
-/* Follows a refusal. Ends the get if its row is no longer the snapshot's. */
-static struct err *
-give_up_if_changed(struct get *g)
-{
-	struct sql_get_req plain = {.table = g->what->table};
-	struct sql_row row = {0};
-	cl_stamp snapshot;
-	bool found, lost;
-
-	TRY(gw_snapshot_of_table(
-	    g->src->stmt, g->arena, plain.table, &snapshot, &lost));
-	if (lost && !g->what->in_snapshot)
-		return NULL;
-	TRY(gw_source_get(
-	    &g->src->base, g->arena, &plain, g->keys, 1, &row, &found));
-	if (found && row.stamp <= g->src->stmt->snapshot->kept.stamp)
-		return NULL;
-	plain.in_snapshot = true;
-	TRY(gw_source_get(
-	    &g->src->base, g->arena, &plain, g->keys, 1, &row, &found));
-	if (found)
-		return concurrent_update(g);
-	if (g->what->in_snapshot) {
-		g->found[0] = false;
-		g->left = 0;
-	}
-	return NULL;
-}
-
 /* Follows a refusal of SQL_ROW_AWAIT. ROLLBACK TO may have undone the awaited
  * write, and left an earlier lock. */
 static struct err *
-give_up_if_unwritten(struct get *g)
+give_up_if_unwritten(struct gw_get *g)
 {
 	struct sql_source *src = &g->src->base;
 	struct sql_get_req plain = *g->what;
@@ -873,7 +808,7 @@ give_up_if_unwritten(struct get *g)
 }
 
 static struct err *
-get_all(struct get *g)
+get_all(struct gw_get *g)
 {
 	struct gw_lock_wait wait = {.kind = "row", .table = g->what->table->id};
 	struct err *e;
@@ -890,7 +825,7 @@ get_all(struct get *g)
 		e = get_round(g, round);
 		arena_free(round);
 		if (!e && g->left && g->blocked_us && needs_same_row(g))
-			e = give_up_if_changed(g);
+			e = gw_get_check_awaited(g);
 		if (!e && g->left && g->blocked_us &&
 		    g->what->lock.wait == SQL_ROW_AWAIT && !g->wants->paused)
 			e = give_up_if_unwritten(g);
@@ -899,6 +834,49 @@ get_all(struct get *g)
 	}
 	gw_lock_wait_end(&wait, !e);
 	return e;
+}
+
+static bool
+is_replaced(const struct gw_get *g, size_t i)
+{
+	return g->found[i] && g->rows[i].occupant == CL_OCCUPANT_OTHER;
+}
+
+/* As get_all, but leaves a key unlocked that has passed to another row. A node
+ * releases only by savepoint, so the other keys are then locked again. */
+static struct err *
+get_own_rows(struct gw_get *g)
+{
+	struct gw_get rest = *g;
+	uint32_t before;
+	struct str *keys;
+	size_t n = 0;
+
+	if (!gw_get_keeps_locks(g) || !occupied_at(g))
+		return get_all(g);
+	before = gw_rowlocks_savepoint(g->locks);
+	TRY(get_all(g));
+	while (n < g->n && !is_replaced(g, n))
+		n++;
+	if (n == g->n)
+		return NULL;
+	gw_rowlocks_back(g->locks, before);
+	rest.keys = keys = NEW_N(g->arena, struct str, g->n);
+	rest.rows = NEW_N(g->arena, struct sql_row, g->n);
+	rest.found = NEW_N(g->arena, bool, g->n);
+	n = 0;
+	for (size_t i = 0; i < g->n; i++)
+		if (!is_replaced(g, i))
+			keys[n++] = g->keys[i];
+	rest.n = rest.left = n;
+	if (n)
+		TRY(get_own_rows(&rest));
+	for (size_t i = g->n; i-- > 0;)
+		if (!is_replaced(g, i)) {
+			g->rows[i] = rest.rows[--n];
+			g->found[i] = rest.found[n];
+		}
+	return NULL;
 }
 
 struct placed {
@@ -914,11 +892,11 @@ by_key(const void *x, const void *y)
 }
 
 /* Rows come from the nodes in any order, which must not be that of locks. */
-static struct get
-sorted(const struct get *g, struct placed *order)
+static struct gw_get
+sorted(const struct gw_get *g, struct placed *order)
 {
 	struct str *keys = NEW_N(g->arena, struct str, g->n);
-	struct get s = *g;
+	struct gw_get s = *g;
 
 	for (size_t i = 0; i < g->n; i++)
 		order[i] = (struct placed){g->keys[i], i};
@@ -934,7 +912,7 @@ sorted(const struct get *g, struct placed *order)
 /* A guess costs no request. The snapshot must follow a wait for a table lock,
  * whose holder may replace all rows. */
 static struct err *
-snapshot_before_wait(const struct get *g)
+snapshot_before_wait(const struct gw_get *g)
 {
 	struct gw_stmt *s = g->src->stmt;
 
@@ -946,21 +924,23 @@ snapshot_before_wait(const struct get *g)
 
 struct key_order {
 	struct sql_lock_batch batch;
-	struct get sorted;
+	struct gw_get sorted;
 };
 
 static struct err *
 get_part(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
 {
-	struct get g = CONTAINER(b, struct key_order, batch)->sorted;
+	struct gw_get g = CONTAINER(b, struct key_order, batch)->sorted;
 	struct err *e;
 
+	if (!busy)
+		TRY(gw_get_check_first(&g, from));
 	g.keys += from;
 	g.rows += from;
 	g.found += from;
 	g.n = g.left = n;
 	g.busy = busy;
-	e = get_all(&g);
+	e = get_own_rows(&g);
 	if (busy && *busy) {
 		struct err *failed = snapshot_before_wait(&g);
 
@@ -972,7 +952,7 @@ get_part(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
 
 /* With one order for all, gets of the same rows do not deadlock. */
 static struct err *
-get_in_key_order(const struct get *all)
+get_in_key_order(const struct gw_get *all)
 {
 	struct placed *order = NEW_N(all->arena, struct placed, all->n);
 	struct key_order k = {.sorted = sorted(all, order)};
@@ -1001,7 +981,7 @@ can_exist(struct str key)
 /* A key that is too long to be stored fits no message either, and is absent.
  * Reads the runs of other keys between such keys. */
 static struct err *
-get_possible(const struct get *g)
+get_possible(const struct gw_get *g)
 {
 	for (size_t from = 0, to; from < g->n; from = to + 1) {
 		for (to = from; to < g->n && can_exist(g->keys[to]);)
@@ -1020,7 +1000,7 @@ get_possible(const struct get *g)
 
 /* Sets g->as_of, for a read without locks. */
 static struct err *
-choose_snapshot(struct get *g)
+choose_snapshot(struct gw_get *g)
 {
 	struct gw_stmt *s = g->src->stmt;
 	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
@@ -1035,84 +1015,13 @@ choose_snapshot(struct get *g)
 	    s, g->arena, &g->what->read, one ? &first : NULL, &g->as_of);
 }
 
-/* In a block with one snapshot, the first writer of a row wins. The newest rows
- * have been read. One that differs from the snapshot's is an error, unless the
- * statement only looked for it, and the snapshot has no such row. */
-static struct err *
-compare_with_snapshot(const struct get *g)
-{
-	const struct sql_get_req *what = g->what;
-	struct sql_get_req then = *what;
-	bool skips =
-	    what->lock.wait == SQL_ROW_SKIP || what->lock.wait == SQL_ROW_PEEK;
-	struct gw_stmt *s = g->src->stmt;
-	struct gw_as_of as_of;
-	bool lost;
-
-	then.lock.strength = SQL_ROW_FREE;
-	TRY(what->in_snapshot
-		? gw_snapshot_read(s, g->arena, &then.read, NULL, &as_of)
-		: gw_snapshot_of_table(
-		      s, g->arena, what->table, &as_of.snapshot, &lost));
-	for (size_t i = 0; as_of.snapshot && i < g->n; i++) {
-		if (g->found[i] ? g->rows[i].stamp <= as_of.snapshot
-				: skips || !what->in_snapshot)
-			continue;
-		if (!what->in_snapshot)
-			return concurrent_update(g);
-		g->rows[i].stamp = 0;
-		TRY(gw_source_get(&g->src->base, g->arena, &then, &g->keys[i],
-		    1, &g->rows[i], &g->found[i]));
-		if (g->found[i])
-			return concurrent_update(g);
-	}
-	return NULL;
-}
-
-static struct err *
-ignore_updates(const struct get *g)
-{
-	for (size_t i = 0; i < g->n; i++)
-		if (g->found[i])
-			TRY(gw_key_share_rewind(&g->src->base, g->arena,
-			    g->what, g->keys[i], &g->rows[i]));
-	return NULL;
-}
-
-static void
-mark_newer(const struct get *g)
-{
-	const struct gw_snapshot *snap = g->src->stmt->snapshot;
-
-	for (size_t i = 0; snap && snap->kept.stamp && i < g->n; i++)
-		g->rows[i].after_snapshot =
-		    g->found[i] && g->rows[i].stamp > snap->kept.stamp;
-}
-
-/* Locked rows, and those that ON CONFLICT meets. */
-static bool
-must_compare(const struct get *g)
-{
-	const struct gw_snapshot *snap = g->src->stmt->snapshot;
-
-	if (!snap || !snap->lasting || mutate("later_writer_wins") ||
-	    (g->what->lock.admits_newer && !g->what->lock.strength))
-		return false;
-	/* All entries of a later index are newer than the snapshot. */
-	if (g->what->table->index &&
-	    !gw_snapshot_has_index(g->src->stmt, g->what->table->index))
-		return false;
-	return g->what->in_snapshot ? g->locks != NULL
-				    : g->what->fresh && g->what->rewrites;
-}
-
 struct err *
 gw_source_occupants(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, const struct str *keys, const cl_stamp *since,
     size_t n, struct sql_row *rows)
 {
 	const struct sql_get_req what = {.table = t, .columns = gw_stored_row};
-	struct get g = {gw_source_of(gw_source_new(a, s)), a, &what, keys, n,
+	struct gw_get g = {gw_source_of(gw_source_new(a, s)), a, &what, keys, n,
 	    rows, NEW_N(a, bool, n + 1), since, .left = n};
 	enum cl_consistency consistency = s->consistency;
 	struct err *e;
@@ -1130,7 +1039,7 @@ gw_source_get(struct sql_source *s, struct arena *a,
     struct sql_row *rows, bool *found)
 {
 	struct gw_source *src = gw_source_of(s);
-	struct get g = {src, a, what, keys, n, rows, found, .left = n};
+	struct gw_get g = {src, a, what, keys, n, rows, found, .left = n};
 	bool waits =
 	    what->lock.wait == SQL_ROW_WAIT || what->lock.wait == SQL_ROW_THERE;
 
@@ -1157,17 +1066,13 @@ gw_source_get(struct sql_source *s, struct arena *a,
 		TRY(gw_table_yield_to_hold(src->stmt, a, what));
 	if (g.locks && n && waits)
 		TRY(gw_table_before_entry(src->stmt, a, what));
-	if (keeps_locks(&g))
+	if (gw_get_keeps_locks(&g))
 		TRY(gw_table_register_child(src->stmt, a, what->table->id));
 	if (src->early && !g.locks && n == 1)
 		TRY(gw_early_rows_fetch(src, a, &what->read));
 	if (!g.locks && n)
 		TRY(choose_snapshot(&g));
 	TRY(g.locks && waits && n > 1 && !g.busy ? get_in_key_order(&g)
-						 : get_all(&g));
-	if (g.locks)
-		mark_newer(&g);
-	if (g.locks && gw_key_share_applies(src->stmt, what))
-		TRY(ignore_updates(&g));
-	return must_compare(&g) ? compare_with_snapshot(&g) : NULL;
+						 : get_own_rows(&g));
+	return gw_get_compare(&g);
 }

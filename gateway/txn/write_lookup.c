@@ -358,7 +358,7 @@ look_below(struct lookup *l, struct kind kind)
 	struct str *keys = l->keys;
 	size_t *at = l->at;
 	struct sql_row *rows;
-	bool *found;
+	bool *found, own = false;
 	size_t n = 0;
 
 	for (size_t i = from; i < kind.end; i++) {
@@ -377,11 +377,16 @@ look_below(struct lookup *l, struct kind kind)
 		what.untouched &= wr->w[i].stamp != 0;
 		what.lock.unchanged = what.lock.unchanged && wr->w[i].stamp &&
 				      wr->w[i].stamp <= snap->kept.stamp;
+		own |= change_now(wr, &wr->w[i]) != NULL;
+		what.lock.read = cl_stamp_max(what.lock.read, wr->w[i].stamp);
 		keys[n] = wr->w[i].key;
 		at[n++] = i;
 	}
 	if (!n)
 		return NULL;
+	/* The stamp of a row in the write buffer is no version. */
+	if (own || !what.untouched || wr->os->rules.repeatable)
+		what.lock.read = 0;
 	rows = NEW_N(wr->arena, struct sql_row, n);
 	found = NEW_N(wr->arena, bool, n);
 	TRY(get_keys(l, &what, n, rows, found));

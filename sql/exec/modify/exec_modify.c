@@ -307,16 +307,16 @@ match_again(struct modify *m, struct item *it, bool retests)
 }
 
 /* Whether only the row that has one primary key now can match, so that there is
- * no need to find out what became of the row that was read. */
+ * no need to find out what became of the row that was read. *rest is the
+ * remaining condition, or NULL. */
 static bool
-wants_one_key(const struct modify *m)
+wants_one_key(const struct modify *m, struct expr **rest)
 {
-	struct expr *rest;
 	struct str key;
 
 	return m->scan && !m->node.x->src->repeatable &&
 	       !m->ch->table->partitioning.parent &&
-	       sql_scan_one_key(m->scan, &key, &rest);
+	       sql_scan_one_key(m->scan, &key, rest);
 }
 
 static bool
@@ -342,15 +342,18 @@ lock_edits(struct modify *m, struct sql_edit *const *es, uint32_t n)
 	struct sql_get_req how = {.untouched = true, .lock.always = true};
 	enum sql_row_lock *strengths =
 	    NEW_N(m->arena, enum sql_row_lock, n + 1);
+	struct expr *rest;
 
 	for (uint32_t i = 0; i < n; i++)
 		TRY(strength_of(
 		    m, CONTAINER(es[i], struct item, edit), &strengths[i]));
-	if (!wants_one_key(m))
+	if (!wants_one_key(m, &rest))
 		return sql_recheck_by_strength(
 		    m->node.x, m->ch->table, m->arena, es, strengths, n, &how);
 	how.lock.strength = strengths[0];
-	return sql_read_edits(m->node.x, m->ch->table, m->arena, es, n, &how);
+	/* A new row with that key must not stay locked if it fails `rest`. */
+	return (rest ? sql_recheck_keys : sql_read_edits)(
+	    m->node.x, m->ch->table, m->arena, es, n, &how);
 }
 
 /* Locks the target rows of the matched items, and reads them again. They are

@@ -37,6 +37,8 @@ struct pending {
 	const struct sql_get_req *req;
 	struct sql_recheck **rows;
 	size_t n;
+	/* A row is followed only if the lock shows that another has its key. */
+	bool trusts_keys;
 };
 
 static struct pending
@@ -44,16 +46,36 @@ all_pending(struct sql_exec *x, struct arena *a, const struct sql_get_req *req,
     struct sql_recheck *rows, size_t n)
 {
 	struct pending p = {
-	    x, a, req, NEW_N(a, struct sql_recheck *, n + 1), n};
+	    x, a, req, NEW_N(a, struct sql_recheck *, n + 1), .n = n};
 
 	for (size_t i = 0; i < n; i++)
 		p.rows[i] = &rows[i];
 	return p;
 }
 
+/* Returns the request for a caller that wants only the rows that it has read.
+ */
+static struct sql_get_req
+for_rows_read(const struct pending *p)
+{
+	struct sql_get_req req = *p->req;
+	cl_stamp newest = 0;
+
+	for (size_t i = 0; i < p->n; i++) {
+		if (!p->rows[i]->stamp)
+			return req;
+		newest = cl_stamp_max(newest, p->rows[i]->stamp);
+	}
+	if (p->x->src->repeatable)
+		req.lock.unchanged = true;
+	else if (req.lock.wait != SQL_ROW_SKIP)
+		req.lock.read = newest;
+	return req;
+}
+
 /* Locks and reads each distinct key once. */
 static struct err *
-lock_keys(const struct pending *p)
+lock_keys(const struct pending *p, const struct sql_get_req *req)
 {
 	struct sql_row *got = NEW_N(p->arena, struct sql_row, p->n);
 	struct str *keys = NEW_N(p->arena, struct str, p->n);
@@ -72,7 +94,7 @@ lock_keys(const struct pending *p)
 			map_put(seen, key, &which[i]);
 		keys[n++] = key;
 	}
-	TRY(sql_get_rows(p->x, p->arena, p->req, keys, n, got, found));
+	TRY(sql_get_rows(p->x, p->arena, req, keys, n, got, found));
 	for (size_t i = 0; i < p->n; i++) {
 		p->rows[i]->found = found[which[i]];
 		p->rows[i]->row = got[which[i]];
@@ -89,6 +111,8 @@ is_in_doubt(const struct pending *p, const struct sql_recheck *r)
 		return false;
 	if (p->x->src->repeatable)
 		return true;
+	if (p->trusts_keys)
+		return r->found && r->row.occupant == CL_OCCUPANT_OTHER;
 	/* A row that has moved was locked during the statement. */
 	return p->req->lock.wait != SQL_ROW_SKIP &&
 	       !mutate("moved_row_skipped");
@@ -175,25 +199,35 @@ check_distinct(const struct pending *p, const struct sql_recheck *rows,
 	return NULL;
 }
 
-struct err *
-sql_recheck_rows(struct sql_exec *x, struct arena *a,
-    const struct sql_get_req *req, struct sql_recheck *rows, size_t n)
+static struct err *
+recheck(struct pending p, struct sql_recheck *rows)
 {
-	struct pending p = all_pending(x, a, req, rows, n);
-	struct str *read = NEW_N(a, struct str, n + 1);
+	struct sql_exec *x = p.x;
+	const size_t n = p.n;
+	struct str *read = NEW_N(p.arena, struct str, n + 1);
 	int hops = 0;
 
 	for (size_t i = 0; i < n; i++)
 		read[i] = rows[i].key;
 	for (; p.n; hops++) {
+		const struct sql_get_req req = for_rows_read(&p);
+
 		if (hops == HOPS_MAX)
 			return sql_lost_race(x->arena);
-		TRY(lock_keys(&p));
+		TRY(lock_keys(&p, &req));
 		if (mutate("recheck_conflicts") && is_in_doubt(&p, p.rows[0]))
 			return sql_lost_race(x->arena);
 		TRY(follow(&p));
+		p.trusts_keys = false;
 	}
 	return hops > 1 ? check_distinct(&p, rows, read, n) : NULL;
+}
+
+struct err *
+sql_recheck_rows(struct sql_exec *x, struct arena *a,
+    const struct sql_get_req *req, struct sql_recheck *rows, size_t n)
+{
+	return recheck(all_pending(x, a, req, rows, n), rows);
 }
 
 struct err *
@@ -218,7 +252,7 @@ sql_recheck_absent(struct sql_exec *x, struct arena *a,
 	if (!absent)
 		return NULL;
 	p = all_pending(x, a, &snapshot, rows, absent);
-	TRY(lock_keys(&p));
+	TRY(lock_keys(&p, &snapshot));
 	for (uint32_t i = 0; i < absent; i++)
 		if (rows[i].found) {
 			rows[i].stamp = rows[i].row.stamp;
@@ -257,10 +291,12 @@ whole_row_req(struct arena *a, const struct cl_table *t,
 	ids[req->n_columns] = CL_COLUMN_CTID; /* the caller may count it in */
 }
 
+enum following { FOLLOW_NONE, FOLLOW_REPLACED, FOLLOW_ALL };
+
 static struct err *
 lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit *const *es, uint32_t n, const struct sql_get_req *how,
-    bool follows)
+    enum following follows)
 {
 	struct sql_recheck *rows = NEW_N(a, struct sql_recheck, n);
 	bool with_ctid = ((x->plan && x->plan->nested.system_columns) ||
@@ -268,6 +304,7 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			 !t->open && !t->series.window_us;
 	struct sql_get_req req;
 	struct ex_row_id id;
+	struct pending p;
 	const uint32_t *at;
 
 	for (uint32_t i = 0; i < n; i++) {
@@ -276,13 +313,9 @@ lock_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	}
 	whole_row_req(a, t, how, &req, &at);
 	req.n_columns += with_ctid;
-	if (follows) {
-		TRY(sql_recheck_rows(x, a, &req, rows, n));
-	} else {
-		struct pending p = all_pending(x, a, &req, rows, n);
-
-		TRY(lock_keys(&p));
-	}
+	p = all_pending(x, a, &req, rows, n);
+	p.trusts_keys = follows == FOLLOW_REPLACED;
+	TRY(follows == FOLLOW_NONE ? lock_keys(&p, &req) : recheck(p, rows));
 	for (uint32_t i = 0; i < n; i++) {
 		es[i]->old = NULL;
 		if (!rows[i].found)
@@ -309,12 +342,19 @@ struct err *
 sql_recheck_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit *const *es, uint32_t n, const struct sql_get_req *how)
 {
-	return n ? lock_edits(x, t, a, es, n, how, true) : NULL;
+	return n ? lock_edits(x, t, a, es, n, how, FOLLOW_ALL) : NULL;
+}
+
+struct err *
+sql_recheck_keys(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct sql_edit *const *es, uint32_t n, const struct sql_get_req *how)
+{
+	return n ? lock_edits(x, t, a, es, n, how, FOLLOW_REPLACED) : NULL;
 }
 
 struct err *
 sql_read_edits(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit *const *es, uint32_t n, const struct sql_get_req *how)
 {
-	return n ? lock_edits(x, t, a, es, n, how, false) : NULL;
+	return n ? lock_edits(x, t, a, es, n, how, FOLLOW_NONE) : NULL;
 }

@@ -33,6 +33,11 @@ struct err *sql_recheck_rows(struct sql_exec *x, struct arena *a,
 struct err *sql_recheck_edits(struct sql_exec *x, const struct cl_table *t,
     struct arena *a, struct sql_edit *const *es, uint32_t n,
     const struct sql_get_req *how);
+/* The same for a caller to which a row under another key is of no use. It costs
+ * no further request, unless the lock shows that a key has another row. */
+struct err *sql_recheck_keys(struct sql_exec *x, const struct cl_table *t,
+    struct arena *a, struct sql_edit *const *es, uint32_t n,
+    const struct sql_get_req *how);
 /* As sql_recheck_edits, for a caller that wants whichever rows have the keys
  * now, as ON CONFLICT does. */
 struct err *sql_read_edits(struct sql_exec *x, const struct cl_table *t,

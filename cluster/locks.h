@@ -187,7 +187,9 @@ enum cl_lock_state {
 	CL_LOCKS_RECOVERING = 6, /* renewed; other holders may still report */
 	/* Renewed. The requester ends a cycle if it removes the barriers of
 	   this request. */
-	CL_LOCKS_STEP_BACK = 7
+	CL_LOCKS_STEP_BACK = 7,
+	/* As CL_LOCKS_WAITING, but only writes in flight delay the barrier. */
+	CL_LOCKS_IN_FLIGHT = 8
 };
 
 enum cl_table_step {

@@ -10,6 +10,7 @@
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/uses.h"
+#include "gateway/schema/users.h"
 #include "gateway/worker/latency.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/view.h"
@@ -34,7 +35,8 @@ struct step {
 	uint64_t until_us;
 	uint32_t granted; /* out: by so many nodes */
 	bool repeats;
-	bool dropped; /* out: a node has gone during the step */
+	bool dropped;       /* out: a node has gone during the step */
+	uint32_t in_flight; /* out: members that wait only for such writes */
 };
 
 static uint64_t
@@ -76,6 +78,7 @@ step_round(struct step *st, struct arena *a)
 		st->msg.wait_us = CL_LOCK_RENEW_US;
 	until = now + st->msg.wait_us + ANSWER_US;
 	until = until < st->stmt->end_us ? until : st->stmt->end_us;
+	st->in_flight = 0;
 	cond_init(&wake, w->world);
 	for (uint32_t i = 0; i < st->n; i++) {
 		struct gw_peer *p = gw_peers_member(
@@ -104,7 +107,9 @@ step_round(struct step *st, struct arena *a)
 		else if (in->state == CL_LOCKS_STEP_BACK && !cycle)
 			cycle = gw_step_back_error(st->arena);
 		st->granted += in->state == CL_LOCKS_OK;
-		if (in->state == CL_LOCKS_WAITING)
+		st->in_flight += in->state == CL_LOCKS_IN_FLIGHT;
+		if (in->state == CL_LOCKS_WAITING ||
+		    in->state == CL_LOCKS_IN_FLIGHT)
 			st->members[waiting++] = st->members[i];
 	}
 	st->n = waiting;
@@ -424,6 +429,27 @@ not_obtained(const struct locking *k)
 	    "could not obtain lock on relation \"%.*s\"", STR_FMT(k->name));
 }
 
+/* Writes in flight can outlast their transaction, and must then not fail
+ * NOWAIT. They are awaited as long as the row locks of a slow node would be. */
+static struct err *
+await_ended_writes(const struct locking *k, struct step *st)
+{
+	uint64_t until_us = now_us(k->stmt) + CL_ROWS_LEASE_US;
+
+	while (st->n && st->in_flight == st->n && now_us(k->stmt) < until_us &&
+	       !mutate("nowait_meets_ended_writes")) {
+		struct gw_user_wait writers = {
+		    .stmt = k->stmt, .arena = k->arena};
+
+		gw_users_add(
+		    &writers, k->oid, gw_rule_of_lock(k->mode), GW_WRITERS);
+		if (gw_users_any(&writers))
+			break;
+		TRY(step_run(st));
+	}
+	return NULL;
+}
+
 static struct err *
 set_barriers(struct locking *k, enum cl_table_step step)
 {
@@ -448,6 +474,8 @@ set_barriers(struct locking *k, enum cl_table_step step)
 		gw_rowlocks_at(locks, st.members[i]);
 	asked = st.n;
 	TRY(step_run(&st));
+	if (k->nowait)
+		TRY(await_ended_writes(k, &st));
 	if (k->mode != CL_SCHEMA_CHANGE && step != CL_AWAIT_WRITERS &&
 	    st.granted + st.n < asked)
 		gw_rowlocks_doubt_barriers(locks);
@@ -719,14 +747,15 @@ gw_table_try_barriers(struct gw_stmt *s, struct arena *a,
 
 /* ---- waiting without stopping writers ---- */
 
-struct err *
-gw_table_await_conflicting(struct gw_stmt *s, struct arena *a, uint32_t id,
-    enum cl_table_mode mode, uint64_t writers_us)
+static struct err *
+await_conflicting(struct gw_stmt *s, struct arena *a, uint32_t id,
+    enum cl_table_mode mode, uint64_t writers_us, bool *remain)
 {
 	struct locking k = locking_of(s, a, id, STR_NONE, mode);
 	uint32_t before;
 	struct err *e;
 
+	*remain = false;
 	if (cl_id_is_temp(id) || !gw_has_level(s, CL_FEATURE_ONLINE_DDL) ||
 	    !gw_rowlocks_of(s))
 		return NULL;
@@ -738,7 +767,21 @@ gw_table_await_conflicting(struct gw_stmt *s, struct arena *a, uint32_t id,
 				 ? CL_BLOCK_WRITERS
 				 : CL_AWAIT_WRITERS);
 	gw_rowlocks_back(s->locks, before);
+	*remain = k.writers_remain;
 	return e;
+}
+
+struct err *
+gw_table_await_conflicting(struct gw_stmt *s, struct arena *a, uint32_t id,
+    enum cl_table_mode mode, uint64_t writers_us)
+{
+	return await_conflicting(s, a, id, mode, writers_us, &(bool){false});
+}
+
+struct err *
+gw_table_has_lockers(struct gw_stmt *s, struct arena *a, uint32_t id, bool *any)
+{
+	return await_conflicting(s, a, id, CL_SCHEMA_CHANGE, 0, any);
 }
 
 struct err *

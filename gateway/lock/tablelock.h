@@ -105,6 +105,10 @@ struct err *gw_table_await_writers(
 /* The same, but passes the transactions that have only locked rows. */
 struct err *gw_table_await_changers(
     struct gw_stmt *s, struct arena *a, uint32_t id, uint64_t writers_us);
+/* Sets *any if a node knows of another transaction with row locks in the table.
+ * Waits for no transaction. */
+struct err *gw_table_has_lockers(
+    struct gw_stmt *s, struct arena *a, uint32_t id, bool *any);
 /* For CONCURRENTLY: takes `mode` at the lock manager, and sets barriers at a
  * moment when the tables have no writers. It aborts no writer, and delays new
  * ones only briefly. Needs CL_FEATURE_ONLINE_DDL and s->locks. */

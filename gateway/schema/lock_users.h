@@ -15,7 +15,7 @@ struct gw_lock_request {
 	struct err *(*lock)(const struct gw_lock_request *r);
 	void *arg;
 	bool nowait;
-	bool ignores_users; /* NOWAIT does, for programs of release 0.5.0 */
+	bool for_11; /* the program is of release 0.5.0 */
 };
 
 /* Takes the locks. Fails with 55P03, 40P01, 57014 or 57P03. */

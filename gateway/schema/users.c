@@ -210,25 +210,29 @@ gw_gate_open(struct gw_gate **gate)
 
 /* For a letter that only spares users an error. */
 static const struct cl_relay_sent *
-send_briefly(struct gw_stmt *s, struct arena *a, const struct cl_users_get *m)
+send_briefly(const struct gw_user_wait *w, const struct cl_users_get *m)
 {
-	const struct cl_relay_sent *sent = send_letter(s->worker, a, 0, m,
-	    least(s->end_us,
-		world_mono_us(s->worker->world) + CL_CATALOG_LEASE_US));
+	struct gw_stmt *s = w->stmt;
+	const struct cl_relay_sent *sent =
+	    send_letter(s->worker, w->arena, 0, m,
+		least(s->end_us,
+		    world_mono_us(s->worker->world) +
+			(w->answer_us ? w->answer_us : CL_CATALOG_LEASE_US)));
 
 	gw_stmt_progress(s);
 	return sent;
 }
 
-void
+bool
 gw_gate_keep(struct gw_gate **gate, const struct gw_user_wait *w)
 {
 	struct gw_stmt *s = w->stmt;
 	struct cl_users_get m = {.pid = cl_session_pid(s->ops->session)};
+	const struct cl_relay_sent *sent;
 	struct gw_gate *g = *gate;
 
 	if (!w->n || mutate("no_lasting_gate"))
-		return;
+		return false;
 	if (!g) {
 		g = *gate = new_gate(s->worker, &m, GW_GATE_KEEP);
 		g->owner = s->ops;
@@ -241,7 +245,8 @@ gw_gate_keep(struct gw_gate **gate, const struct gw_user_wait *w)
 		    w->relations[i], gw_rowlocks_savepoint_now(s->locks)};
 	}
 	m = lasting_letter(g, w->arena);
-	(void)send_briefly(s, w->arena, &m);
+	sent = send_briefly(w, &m);
+	return sent && !sent->n_answers;
 }
 
 void
@@ -586,7 +591,7 @@ gw_users_any(struct gw_user_wait *what)
 
 	if (!what->n || begin_waiting(&w, what))
 		return false;
-	sent = send_briefly(what->stmt, what->arena, &w.letter);
+	sent = send_briefly(what, &w.letter);
 	return sent && sent->n_answers;
 }
 
@@ -618,7 +623,7 @@ gw_users_none_since(struct gw_user_wait *what, const struct gw_snapshot *block)
 	    begin_waiting(&w, what))
 		return false;
 	w.letter.since = block->kept.stamp;
-	sent = send_briefly(what->stmt, what->arena, &w.letter);
+	sent = send_briefly(what, &w.letter);
 	if (!sent || ((gw_relay_roster_number(relay) != block->roster ||
 			  sent->n_answers != gw_relay_roster_size(relay)) &&
 			 !mutate("departed_readers_forgotten")))

@@ -29,7 +29,8 @@ struct gw_user_wait {
 	const bool *spared;
 	enum cl_table_mode spared_mode;
 	bool counts_searches; /* as users_get.searches */
-	uint64_t until_us; /* then the wait ends in spite of users; 0: never */
+	uint64_t until_us;  /* then the wait ends in spite of users; 0: never */
+	uint64_t answer_us; /* for gw_gate_keep's letter; 0: a catalog lease */
 };
 
 /* Adds the party of a relation's users that the rule waits for or stops. */
@@ -62,8 +63,9 @@ struct err *gw_users_exclude(struct gw_user_wait *w, struct gw_gate **out);
 bool gw_gate_covers(const struct gw_gate *g, const struct gw_user_wait *w);
 /* Extends a lasting gate, or with NULL in *g makes one. The relations of `w`
  * have newcomers. Yields; a worker that does not answer gets the
- * gate with a renewal. */
-void gw_gate_keep(struct gw_gate **g, const struct gw_user_wait *w);
+ * gate with a renewal. Returns whether all workers have it, and have no writes
+ * left to report (gw_rowlocks_serve_gate). */
+bool gw_gate_keep(struct gw_gate **g, const struct gw_user_wait *w);
 /* Undoes the extensions since a savepoint of row locks. `g` may be NULL. */
 void gw_gate_back(struct gw_gate *g, uint32_t savepoint);
 /* Returns the tables whose rows the lasting gate, or NULL, guards. The keys are

@@ -683,6 +683,39 @@ share_awaits_silent_writer(struct script *s)
 	script_run(s, y, "COMMIT");
 }
 
+/* It needs no answer while no row is locked, and NOWAIT limits its wait. */
+static void
+share_passes_silent_gateway(struct script *s)
+{
+	struct script_session *x = script_at_first_gateway(s),
+			      *y = script_at_first_gateway(s);
+	bool locked = pick(s, 2);
+
+	if (locked)
+		script_run(s, x, "BEGIN; SELECT FROM three FOR UPDATE");
+	s->held.when = is_poll;
+	script_send(s, y,
+	    locked ? "BEGIN; LOCK three IN SHARE MODE NOWAIT"
+		   : "BEGIN; LOCK three IN SHARE MODE");
+	require(s, succeeds(s, y, locked ? 3 : 1), "the lock must be granted");
+	s->held.when = NULL;
+}
+
+/* The commit has returned, but `fast` has only its Prepare. */
+static void
+nowait_awaits_ended_write(struct script *s)
+{
+	struct script_session *y = script_session(s);
+
+	script_run(s, y, "SELECT FROM wide, fast");
+	s->held.resolves = true;
+	script_run(s, NULL, "UPDATE wide SET v = 1; UPDATE fast SET v = 1");
+	script_send(s, y, "BEGIN; LOCK fast IN SHARE MODE NOWAIT");
+	client_sleep(s->client, 2 * SECOND);
+	s->held.resolves = false;
+	require(s, succeeds(s, y, 5), "NOWAIT must not meet an ended write");
+}
+
 static void
 index_passes_locker(struct script *s)
 {
@@ -703,6 +736,8 @@ work_share(struct client *c)
 	    NAMED_SCRIPT(share_passes_locker),
 	    NAMED_SCRIPT(share_awaits_writer),
 	    NAMED_SCRIPT(share_awaits_silent_writer),
+	    NAMED_SCRIPT(share_passes_silent_gateway),
+	    NAMED_SCRIPT(nowait_awaits_ended_write),
 	    NAMED_SCRIPT(index_passes_locker)};
 
 	play(c, &all[rng_below(&c->rng, COUNT(all))]);

@@ -2,7 +2,9 @@
 
 #include "base/mutate.h"
 #include "base/probe.h"
+#include "cluster/feature.h"
 #include "cluster/oid.h"
+#include "storage/raft/catalog.h"
 #include "storage/raft/group.h"
 #include "storage/txn/deadlock.h"
 #include "storage/txn/key_leases.h"
@@ -539,6 +541,10 @@ drain(struct st_node *n, struct barrier *b, uint64_t wait_us)
 
 		if (b->steps_back)
 			return CL_LOCKS_STEP_BACK;
+		if (now >= until && now >= begun + IN_FLIGHT_US &&
+		    !waits_for_session(n, b) &&
+		    st_catalog_has_level(n, CL_FEATURE_WRITES_IN_FLIGHT))
+			return CL_LOCKS_IN_FLIGHT;
 		if (now >= until &&
 		    (now >= begun + IN_FLIGHT_US || waits_for_session(n, b))) {
 			struct st_blockers writers = {.n = 0};

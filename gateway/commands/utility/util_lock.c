@@ -214,7 +214,7 @@ lock_once(
 	}
 	r = (struct gw_lock_request){&p->stmt, p->arena, t.items, t.n,
 	    (enum cl_table_mode)l->mode, lock_targets, p, l->nowait,
-	    l->nowait && sql_session_is_for_11(p->arena, &p->env)};
+	    sql_session_is_for_11(p->arena, &p->env)};
 	return gw_lock_among_users(&r);
 }
 

@@ -41,6 +41,9 @@ struct lookup {
 	/* Of the present step: its edits, and its sql_lock_req.busy. */
 	size_t first_edit, end_edit;
 	bool *busy;
+	/* If not NULL, it is the `busy` of the referenced values that go. */
+	bool *in_use;
+	const struct kind *used; /* the writes for which that was set */
 };
 
 static const struct gw_row_change *
@@ -439,6 +442,15 @@ look_unless_abandoned(struct lookup *l, struct kind kind)
 	return NULL;
 }
 
+static bool
+removes_referenced(const struct lookup *l, const struct kind *k)
+{
+	const struct sql_write *w = &l->wr->w[k->first];
+
+	return w->kind == SQL_DELETE && w->table->index &&
+	       cl_is_referred(l->wr->os->env->catalog, w->table->id);
+}
+
 /* Rows are locked before their unique values. */
 static struct err *
 look_at_edits(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
@@ -448,17 +460,54 @@ look_at_edits(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
 
 	l->first_edit = from;
 	l->end_edit = from + n;
-	l->busy = busy;
 	l->fails = false;
 	if (l->may_yield)
 		mark = sql_lock_mark(b->src, b->arena, &b->how);
 	for (size_t k = 0; k < l->n_kinds && !l->wr->yielded && !l->starts_over;
-	     k++)
+	     k++) {
+		l->used = &l->kinds[k];
+		l->busy = l->in_use && removes_referenced(l, l->used)
+			      ? l->in_use
+			      : busy;
 		TRY(look_unless_abandoned(l, l->kinds[k]));
+	}
 	b->stop = l->wr->yielded || l->fails;
 	if (l->wr->yielded)
 		sql_unlock_since(b->src, mark);
 	return NULL;
+}
+
+/* A new child locks only the unique value that it references, and its
+ * transaction may then update the parent. So a write that removes the value
+ * releases its rows while it waits for that lock. */
+static struct err *
+lock_batch(struct lookup *l)
+{
+	struct sql_lock_batch *b = &l->batch;
+	bool backs_off = false;
+
+	for (size_t k = 0; b->order == SQL_IN_KEY_ORDER && k < l->n_kinds; k++)
+		backs_off |= removes_referenced(l, &l->kinds[k]);
+	for (unsigned waits = 0; backs_off && waits < SQL_BACK_OFFS_MAX;
+	     waits++) {
+		struct sql_lock_mark mark =
+		    sql_lock_mark(b->src, b->arena, &b->how);
+		bool in_use = false;
+		struct err *e;
+
+		if (!mark.savepoint)
+			break;
+		l->in_use = &in_use;
+		e = sql_lock_in_order(b);
+		l->in_use = l->busy = NULL;
+		if (!in_use)
+			return e;
+		sql_unlock_since(b->src, mark);
+		TRY(look_unless_abandoned(l, *l->used));
+		sql_unlock_since(b->src, mark);
+		l->wr->yielded = l->fails = false;
+	}
+	return sql_lock_in_order(b);
 }
 
 static void
@@ -500,7 +549,7 @@ gw_writes_look_up(struct writing *wr)
 	TRY(gw_new_parent_probe(wr->os, wr->arena, wr->w));
 	if (wr->busy)
 		return look_at_edits(&l.batch, 0, l.batch.n, wr->busy);
-	TRY(sql_lock_in_order(&l.batch));
+	TRY(lock_batch(&l));
 	if (l.starts_over)
 		return gw_writes_look_up(wr);
 	/* A row whose lock was lost with its leader may have changed, and taken

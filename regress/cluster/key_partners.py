@@ -292,6 +292,22 @@ def a_removal_of_a_parent_commits_while_the_index_of_its_children_is_replaced():
     equal(rebuilt.result(), {None})
 
 
+@claim
+def a_removal_of_a_referenced_value_lets_its_user_update_the_parent():
+    for begin in "begin;", "":
+        for removal in "delete from other", "update other set code = 7":
+            owner, user, remover = fresh(), Session(), Session()
+            owner.cur.execute("""
+                alter table other add code int unique; update other set code = id;
+                alter table child add code int references other (code)
+                    on delete cascade on update cascade""")
+            user.cur.execute("begin; insert into child values (2, 0, null, 2)")
+            done = remover.blocked(f"{begin}{removal} where id = 2 returning v", user)
+            equal((user.run("update other set v = 1 where id = 2; commit"),
+                   done.result(), remover.run("select id from child where code = 2")),
+                  (None, [(1,)], []), begin + removal)
+
+
 os.environ["SKAIDB_INSERT_BATCH"] = "256kB"
 cluster = Cluster(nodes=1, gateways=2)
 sessions = Sessions(cluster)

@@ -44,6 +44,31 @@ sets_key(const struct sql_exec *x, const struct sql_change *ch)
 	return false;
 }
 
+static bool
+has_referenced_values(const struct sql_exec *x, const struct cl_table *t)
+{
+	const struct cl_index *key;
+
+	for (size_t at = 0; (key = cl_index_each(x->env->catalog, t->id, &at));)
+		if (key->entries && cl_is_referred(x->env->catalog, key->id))
+			return true;
+	return false;
+}
+
+/* A row that a policy hides must not be locked. A write that removes a
+ * referenced unique value has to be able to release its row (write_lookup.c).
+ */
+static bool
+may_lock_early(
+    const struct sql_exec *x, const struct sql_change *ch, bool takes_key)
+{
+	if (takes_key && has_referenced_values(x, ch->table))
+		return false;
+	return !ch->need ||
+	       !sql_row_security_active(x->env->catalog,
+		   ch->need->role ? ch->need->role : x->env->role, ch->table);
+}
+
 struct err *
 sql_plan_target(
     struct sql_exec *x, const struct sql_change *ch, struct sql_plan_node **out)
@@ -51,6 +76,7 @@ sql_plan_target(
 	const struct sql_query *q = ch->query;
 	struct val *flat = null_row(x, ch->table);
 	bool deletes = ch->kind == SQL_STMT_DELETE;
+	bool may_rise = !deletes && sets_key(x, ch);
 	struct sql_conjs conjs = {0};
 
 	TRY(sql_plan_point(x, q, flat, out));
@@ -58,13 +84,9 @@ sql_plan_target(
 		sql_split_and(x, q, sql_fold_condition(x, q->where), &conjs);
 	if (!*out)
 		TRY(sql_scan_plan(x, q, q->rels[0], &conjs, flat, out));
-	/* A row that a policy hides must not be locked. */
-	if (!ch->need ||
-	    !sql_row_security_active(x->env->catalog,
-		ch->need->role ? ch->need->role : x->env->role, ch->table))
+	if (may_lock_early(x, ch, deletes || may_rise))
 		sql_scan_lock(*out,
-		    deletes ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE,
-		    !deletes && sets_key(x, ch));
+		    deletes ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE, may_rise);
 	if (!deletes)
 		sql_scan_rewrites(*out);
 	return NULL;

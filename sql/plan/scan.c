@@ -7,6 +7,7 @@
 #include "expr/record/layout.h"
 #include "expr/record/stored.h"
 #include "sql/bind/match.h"
+#include "sql/exec/modify/recheck.h"
 #include "sql/plan/append.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
@@ -225,6 +226,30 @@ sql_points_to_ranges(struct arena *a, struct sql_reach *r)
 	r->n_places = r->n_ranges = r->n_keys;
 }
 
+static bool
+waits_for_rows(const struct sql_exec *x, const struct sql_query *q)
+{
+	const struct sql_change *ch = x->plan->change;
+
+	for (uint32_t i = 0; q->n_locked && i < q->n_rels; i++)
+		if (q->rels[i]->lock && q->rels[i]->lock_wait == SQL_ROW_WAIT)
+			return true;
+	return ch && ch->query == q && ch->kind != SQL_STMT_INSERT;
+}
+
+/* Whether q's rows cannot be sorted before they are locked. If they arrived as
+ * the shards answer, two runs of one statement could deadlock. */
+static bool
+locks_in_scan_order(struct sql_exec *x, const struct sql_query *q)
+{
+	if (q->n_sort)
+		return false;
+	if (sql_locks_in_steps(x->plan, q))
+		return sql_input_varies(x->plan, q);
+	return x->src && x->src->locks_rows && waits_for_rows(x, q) &&
+	       (x->plan->triggers_run_sql || !sql_may_sort_for_locks(x, q));
+}
+
 static struct err *
 plan_scan(struct sql_scan_spec *s, const struct sql_query *q,
     struct sql_conjs *conjs, bool by_ranges)
@@ -267,9 +292,7 @@ plan_scan(struct sql_scan_spec *s, const struct sql_query *q,
 	s->req.terms = s->access.terms;
 	s->req.places = s->access.places;
 	s->req.n_places = s->access.n_places;
-	/* These rows cannot be sorted before they are locked (plan_query.c). */
-	if (sql_locks_in_steps(x->plan, q) && !q->n_sort &&
-	    sql_input_varies(x->plan, q))
+	if (locks_in_scan_order(x, q))
 		s->req.ordered = !s->access.n_candidates && !s->access.inverted;
 	set_filters(s, mine, n);
 	return NULL;

@@ -53,7 +53,7 @@ struct cl_hold {
 	/* Other definitions may rely on the object (gateway/schema/minor.h).
 	 * From CL_FEATURE_TABLE_USERS on. */
 	bool minor;
-	/* The object's partitions, children, indexes or users may change beside
+	/* The object's partitions, children or users may change beside
 	 * it (gateway/schema/minor.h). From CL_FEATURE_LOCK_RULES on. */
 	bool local;
 	/* Other sessions may lock the table's rows, but not write them. From

@@ -155,34 +155,23 @@ is_local(const struct gw_change *ch, const struct gw_claim *c,
 		   ch->own, shape(ch->own, was), shape(ch->own, c->after));
 }
 
-/* A rewrite copies a table's definition and indexes in its first step. */
-static bool
-is_rewrite(const struct gw_change *ch, const struct gw_claims *claims)
-{
-	for (uint32_t i = 0; i < claims->n; i++)
-		if (claims->items[i].after->kind == CL_TABLE &&
-		    claims->items[i].after->unnamed)
-			return true;
-	return ch->rewritten != 0;
-}
-
 /* A hold never becomes minor or local again, because ROLLBACK TO may restore
  * any of its earlier definitions. */
 void
 gw_claims_mark_minor(struct gw_change *ch, struct gw_claims *claims)
 {
-	bool rewrites = is_rewrite(ch, claims), all_minor;
+	bool all_minor;
 
 	if (!ch->stmt->pending ||
 	    !gw_has_level(ch->stmt, CL_FEATURE_TABLE_USERS))
 		return;
-	all_minor = !rewrites && is_minor(ch, claims);
+	all_minor = !claims->rewrites && is_minor(ch, claims);
 	for (struct gw_claim *c = claims->items; c < claims->items + claims->n;
 	     c++) {
 		const struct cl_object *o = c->after;
 		const struct cl_object *was = cl_find(ch->base, o->kind, o->id);
 		bool refined = gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES) &&
-			       (c->partner || !rewrites);
+			       (c->partner || !claims->rewrites);
 		struct cl_hold h;
 
 		if (!was || o->deleted || is_attachment(o->kind))
@@ -207,8 +196,6 @@ gw_tolerates(
 	if (is_child)
 		return needed->local;
 	switch (dependent) {
-	case CL_INDEX:
-		return needed->minor || needed->local;
 	case CL_POLICY:
 	case CL_ROUTINE:
 	case CL_SEQUENCE:
@@ -263,7 +250,7 @@ keeps_part(const struct cl_object *was, const struct gw_dependency *d)
 	case CL_TABLE:
 		return keeps_part_of_table(&was->u.table, d);
 	case CL_INDEX:
-		return was->id == is->id && d->on->kind != CL_TABLE;
+		return was->id == is->id;
 	case CL_SEQUENCE:
 		return was->u.sequence.column == is->u.sequence.column;
 	case CL_TRIGGER:

@@ -5,7 +5,7 @@
  * a type or a routine, or gives a table an index, a trigger, a foreign key or
  * statistics.
  *
- * A *local* change leaves alone what a table's children and indexes, or the
+ * A *local* change leaves alone what a table's children, or the
  * users of a type, rely on, and its statement has no later step for them. It
  * renames a table, sets an owner, a policy or a domain's default, relaxes a
  * domain, or adds or drops a partition. */

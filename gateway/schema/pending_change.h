@@ -14,6 +14,7 @@ struct gw_claim {
 	bool lockable;     /* as in struct cl_hold */
 	/* A foreign key begins to reference it, and nothing else changes it. */
 	bool referenced;
+	bool copied; /* a rewrite copies the table's definition and indexes */
 	bool spared; /* the change does not wait for its row locks */
 	/* It is claimed only because a foreign key links it to a changed table
 	 * (partners.h). */
@@ -25,6 +26,7 @@ struct gw_claims {
 	struct gw_claim *items;
 	uint32_t n, cap;
 	struct map *dropped; /* the ids of the deleted ones */
+	bool rewrites;       /* the change is a step of a rewrite */
 	bool large; /* the holds are stored in batches, under a reservation */
 };
 
@@ -40,7 +42,7 @@ struct gw_claims gw_claims_of(struct gw_change *ch);
 /* Adds the names that an object takes and the objects that it needs. `c` is the
  * outcome of the change. */
 void gw_hold_note(const struct gw_change *ch, const struct cl_catalog *c,
-    const struct cl_object *o, struct cl_hold *h);
+    const struct gw_claim *claim, struct cl_hold *h);
 /* Another transaction that is in the way of the change, if any. */
 struct cl_blocker gw_claims_blocker(
     struct gw_change *ch, const struct gw_claims *claims);

@@ -204,6 +204,19 @@ mark_referenced(struct gw_change *ch, struct gw_claims *all,
 	}
 }
 
+/* The first step of a rewrite creates the copy, which has no name. */
+static void
+mark_copied(const struct gw_change *ch, struct gw_claims *all)
+{
+	all->rewrites = ch->rewritten != 0;
+	for (uint32_t i = 0; i < all->n; i++)
+		all->rewrites |= all->items[i].after->kind == CL_TABLE &&
+				 all->items[i].after->unnamed;
+	for (struct gw_claim *c = all->items; c < all->items + all->n; c++)
+		c->copied = all->rewrites && c->changed &&
+			    c->after->kind == CL_TABLE && !c->after->unnamed;
+}
+
 struct gw_claims
 gw_claims_of(struct gw_change *ch)
 {
@@ -244,6 +257,7 @@ gw_claims_of(struct gw_change *ch)
 		    begins_reference(ch, all.items[i].after))
 			mark_referenced(
 			    ch, &all, seen, &all.items[i].after->u.foreign);
+	mark_copied(ch, &all);
 	gw_claims_mark_minor(ch, &all);
 	return all;
 }
@@ -317,8 +331,10 @@ note_acls(struct arena *a, const struct cl_catalog *c,
 
 void
 gw_hold_note(const struct gw_change *ch, const struct cl_catalog *c,
-    const struct cl_object *o, struct cl_hold *h)
+    const struct gw_claim *claim, struct cl_hold *h)
 {
+	const struct cl_object *o = claim->after;
+	const struct cl_index *x;
 	struct arena *a = ch->own;
 	struct gw_dependencies needs;
 	uint32_t parent, n_roles;
@@ -337,6 +353,9 @@ gw_hold_note(const struct gw_change *ch, const struct cl_catalog *c,
 	for (uint32_t i = 0; i < n_roles; i++)
 		note_use(a, h, roles[i]);
 	note_acls(a, c, o, h);
+	for (size_t at = 0;
+	     claim->copied && (x = cl_index_each(c, o->id, &at));)
+		note_use(a, h, x->id);
 	/* The committed definition has the same needs, and protects them. Only
 	 * the schema may be another. */
 	if (h->minor && cl_kinds[o->kind].parent == CL_SCHEMA)
@@ -472,7 +491,7 @@ wanted_by(struct gw_change *ch, const struct gw_claims *claims)
 		all[i].kind = claims->items[i].after->kind;
 		all[i].minor = claims->items[i].minor;
 		all[i].local = claims->items[i].local;
-		gw_hold_note(ch, after, claims->items[i].after, &all[i]);
+		gw_hold_note(ch, after, &claims->items[i], &all[i]);
 	}
 	return all;
 }

@@ -207,7 +207,7 @@ make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 	h->awaits_parent = h->passive && (h->awaits_parent || c->awaits_parent);
 	h->dropped = o.deleted;
 	h->after = o.deleted ? STR_NONE : encoded(ch->own, &o);
-	gw_hold_note(ch, x->after, &o, h);
+	gw_hold_note(ch, x->after, c, h);
 }
 
 /* Whether other sessions may use the object as the change leaves it. */

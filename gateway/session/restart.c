@@ -377,6 +377,7 @@ gw_restart_utility(struct gw_portal *p, struct err *e, unsigned tries)
 	if (p->spent || p->stmt.remains || tries == RESTARTS_MAX)
 		return e;
 	if (!p->stmt.stale || (p->st->stmt->kind != SQL_STMT_ALTER_TABLE &&
+				  p->st->stmt->kind != SQL_STMT_RENAME &&
 				  p->st->stmt->kind != SQL_STMT_CREATE_INDEX &&
 				  p->st->stmt->kind != SQL_STMT_CREATE_TABLE))
 		TRY(gw_session_missing(

@@ -89,6 +89,7 @@ WAITING = (
     ("truncate u, twig", "alter domain small add check (value > 0)"),
     ("alter table t add m mood", "drop type mood cascade"),
     ("drop table bud", "delete from u"),
+    ("create table kid () inherits (t)", "alter table t rename n to m"),
 )
 PASSING = (
     (LIKE, "create index on t (n, id); comment on table t is 'x'"),
@@ -106,6 +107,7 @@ PASSING = (
     ("create table more partition of tree for values in (3)", "truncate leaf"),
     ("drop table bud", "insert into u default values"),
     ("alter index t_n rename to by_n", "create index on t (n, id)"),
+    ("alter index t_n rename to by_n", "alter table t add m int"),
     ("comment on index t_n is 'x'", "alter table t rename to old"),
     ("alter view seen rename to shown", "alter table t add m int"),
     ("alter table u add k int", "alter type mood rename value 'a' to 'c'"),
@@ -252,6 +254,15 @@ def run_new_dependents(first, second):
             equal((answer(first, "commit"), done.result()), ("", "ERROR 0A000"), made)
 
 
+def run_renamed_index(first, second):
+    """Outside a block, a rewrite copies the index long before it replaces it."""
+    first.execute(PAIR_SCHEMA)
+    first.execute("begin; alter index t_n rename to by_n")
+    done = start(second, REWRITE, first)
+    equal((answer(first, "commit"), done.result(), answer(first, "drop index by_n")),
+          ("", "", ""))
+
+
 def run_table_locks(owner, writer):
     """A writer may go on to other partitions, and lock the table that it has named."""
     for name, one, two in (("tree", 1, 2), ("tree", 2, 1), ("seen", 1, 2)):
@@ -264,20 +275,21 @@ def run_table_locks(owner, writer):
         equal((done.result(), answer(owner, "commit")), ("", ""), name)
 
 
+SCENARIOS = run_pairs, run_new_dependents, run_renamed_index, run_table_locks
+
+
 @claim
 def skaidb_orders_pairs_of_transactions():
     with Cluster(nodes=1, gateways=2) as cluster:
-        run_pairs(cluster.connect(0).cursor(), cluster.connect(1).cursor())
-        run_new_dependents(cluster.connect(0).cursor(), cluster.connect(1).cursor())
-        run_table_locks(cluster.connect(0).cursor(), cluster.connect(1).cursor())
+        for run in SCENARIOS:
+            run(cluster.connect(0).cursor(), cluster.connect(1).cursor())
 
 
 @claim
 def postgresql_orders_those_pairs_alike():
     with Postgres("fsync = off") as server:
-        run_pairs(server.connect().cursor(), server.connect().cursor())
-        run_new_dependents(server.connect().cursor(), server.connect().cursor())
-        run_table_locks(server.connect().cursor(), server.connect().cursor())
+        for run in SCENARIOS:
+            run(server.connect().cursor(), server.connect().cursor())
 
 
 @claim

@@ -238,7 +238,14 @@ def only_tables_whose_keys_or_checks_could_change_are_rewritten():
             ("drop index i", "drop attribute w", False),
             ("create unique index i on crate (s)", "add attribute b int", True),
             ("drop index i; alter table crate add check (s::text <> '')",
-             "add attribute c int", True))):
+             "add attribute c int", True),
+            ("alter table crate drop constraint crate_s_check1; create function f("
+             "anyelement) returns int immutable language plpgsql as"
+             " 'begin return 1; end'; create index on crate (f(n))",
+             "drop attribute b", False),
+            ("create index i on crate (f(s))", "add attribute d int", True),
+            ("drop index i; create index on crate (f(crate))", "add attribute e int",
+             True))):
         owner(setup)
         before = owner.one(STORAGE)
         owner("alter type size " + change)

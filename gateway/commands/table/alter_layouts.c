@@ -52,11 +52,12 @@ static bool
 changes_keys(
     const struct gw_field_change *x, const struct cl_index *def, uint32_t id)
 {
-	if (sql_index_is_computed(def) ||
-	    cl_ids_have(def->include, def->n_include, id))
+	if (cl_ids_have(def->include, def->n_include, id))
 		return true;
 	if (!cl_index_reads(def, id))
 		return false;
+	if (sql_index_is_computed(def))
+		return true;
 	for (uint32_t i = 0; i < def->n_columns; i++)
 		if (def->columns[i].column == id ||
 		    uses_whole_records(x->ch->own, def->columns[i].expr))

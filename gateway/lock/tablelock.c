@@ -147,10 +147,10 @@ step_run(struct step *st)
 static struct err *
 check_unchanged(struct gw_stmt *s, struct arena *a, uint32_t table)
 {
-	const struct cl_table *then = cl_catalog_table(s->catalog, table), *now;
+	const struct cl_table *then = cl_catalog_table(s->catalog, table);
+	const struct cl_table *now =
+	    cl_catalog_table(gw_view_now(s->view, s->worker), table);
 
-	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
-	now = cl_catalog_table(gw_view_now(s->view, s->worker), table);
 	if (!then || !now ||
 	    (now->version == then->version && now->schema == then->schema &&
 		str_eq(now->name, then->name)))
@@ -171,6 +171,12 @@ renew_snapshot(struct gw_stmt *s, struct arena *a)
 	    "the table was locked after the statement began");
 }
 
+static bool
+has_session(const struct gw_stmt *s)
+{
+	return s->view && s->view->uses && !s->ops->guesses;
+}
+
 /* The row lock can arrive before the catalog change that the barrier was set
  * for. A write under the old schema version would then abort its transaction.
  */
@@ -182,6 +188,10 @@ gw_table_waited(struct gw_stmt *s, struct arena *a)
 	if (!mutate("barrier_change_unfetched"))
 		(void)gw_catalog_confirm(s->worker->catalog,
 		    until < s->deadline_us ? until : s->deadline_us);
+	for (const struct sql_need *n = s->needs; n; n = n->next)
+		if (!n->system && has_session(s) &&
+		    gw_uses_can_restart(s->view->uses))
+			TRY(check_unchanged(s, a, n->id));
 	return renew_snapshot(s, a);
 }
 
@@ -309,14 +319,9 @@ gw_table_await_read(struct gw_stmt *s, struct arena *a,
 		s->awaited[s->n_awaited++ % GW_AWAITED_MAX] = table;
 	if (member && keeps_plan(s, table))
 		return NULL;
+	(void)gw_catalog_confirm(s->worker->catalog, s->deadline_us);
 	TRY(check_unchanged(s, a, table));
 	return renew_snapshot(s, a);
-}
-
-static bool
-has_session(const struct gw_stmt *s)
-{
-	return s->view && s->view->uses && !s->ops->guesses;
 }
 
 /* Whether the row locks that follow the read would wait for a schema hold. */

@@ -20,7 +20,9 @@
 #include "gateway/kv/source_network.h"
 #include "gateway/kv/staged.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/uses.h"
 #include "gateway/worker/stats.h"
+#include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/user_type.h"
 #include "sql/sql.h"
@@ -215,6 +217,20 @@ may_have_layouts(struct gw_stmt *s, uint32_t table)
 	return (t && ex_table_has_layouts(t)) || cl_find(now, CL_HOLD, table);
 }
 
+/* A schema change reads rows by their former definition. A plain read only
+ * shows a later field, so it is not worth an error. */
+static bool
+needs_all_fields(const struct gw_stmt *s, const struct gw_row_in *in)
+{
+	if (s->needs &&
+	    (!in->what->in_snapshot || in->what->rewrites || in->locked))
+		return true;
+	return s->view && s->view->uses &&
+	       !cl_id_is_temp(in->what->table->id) &&
+	       gw_uses_can_restart(s->view->uses) &&
+	       !mutate("query_shows_later_field");
+}
+
 /* A row that is newer than the statement can have a value in a field that its
  * type has gained since. The statement could lose that value, as in a routine's
  * variable, or show it in the wrong place. */
@@ -225,14 +241,11 @@ check_fields(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 	const struct sql_read *what = in->what;
 	bool exceeded = false;
 
-	/* A schema change reads rows by their former definition. */
-	if (!src->stmt->needs || in->own ||
-	    (what->in_snapshot && !what->rewrites && !in->locked))
-		return NULL;
 	for (uint32_t i = 0; i < what->n_columns; i++) {
 		struct val v = vals[i];
 
-		if (!v.null && ex_may_hold_records(v.type))
+		if (!v.null && ex_may_hold_records(v.type) && !in->own &&
+		    needs_all_fields(src->stmt, in))
 			TRY(ex_records_edit(a, count_fields_ev,
 			    &(struct field_count){
 				src->stmt->catalog, &exceeded},

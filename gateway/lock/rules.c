@@ -2,7 +2,7 @@
 
 #include "cluster/feature.h"
 
-enum cell { PASS, LESS, WAIT };
+enum cell { PASS, LESS, NEWER, WAIT };
 
 static const struct rule {
 	enum cell read, snapshot, scan, locked, written;
@@ -56,10 +56,10 @@ readers_above(const struct rule *r, uint32_t level)
 static unsigned
 newcomers(unsigned later, uint32_t level)
 {
-	const unsigned columns = GW_TO_READ_COLUMNS | GW_TO_READ_ALL_COLUMNS;
+	const unsigned strict = GW_TO_READ_DEFINITION | GW_TO_READ_STRICTLY;
 
 	if (level < CL_FEATURE_LOCK_RULES)
-		return later & ~columns;
+		return later & ~strict;
 	return later |
 	       (later & GW_TO_READ_LAZILY ? GW_TO_READ_LAZILY_STRICTLY : 0);
 }
@@ -81,6 +81,12 @@ gw_rule_bits(enum gw_rule rule, enum gw_party party, uint32_t level)
 		return if_awaited(r->written, GW_IS_WRITING);
 	case GW_PARTNERS:
 		return if_awaited(r->locked, GW_NEEDS_PARTNER);
+	case GW_BLOCKS:
+		return r->read == NEWER ? GW_MAY_READ_AGAIN : 0;
+	case GW_BLOCKS_OF_CHILD:
+		return r->read == NEWER ? GW_HAS_READ | GW_IS_READING : 0;
+	case GW_BLOCKS_ABOVE:
+		return r->scan == NEWER ? GW_MAY_REACH : 0;
 	case GW_PAST_READERS:
 		return if_awaited(r->read, GW_HAS_ONLY_READ);
 	case GW_UNBARRED_USERS:

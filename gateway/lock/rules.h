@@ -24,6 +24,12 @@ enum gw_party {
 	GW_WRITERS_NEARBY,
 	/* Under both tables of a foreign key, if one of them is replaced. */
 	GW_PARTNERS,
+	/* These three are for the cells with NEWER. The first are transactions
+	 * that can use the relation again. Only a statement that names a table
+	 * tells that, so a partition or child counts all its readers. */
+	GW_BLOCKS,
+	GW_BLOCKS_OF_CHILD,
+	GW_BLOCKS_ABOVE,
 	/* These three are for LOCK TABLE, whose barriers find all others. */
 	GW_PAST_READERS,
 	GW_UNBARRED_USERS,

@@ -79,18 +79,19 @@ enum gw_intent {
 	 * statement never passes a lasting gate. */
 	GW_TO_WRITE_VIEW = 256,
 	GW_TO_ONLY_INSERT = 512, /* it needs none of the relation's rows */
-	/* Beside GW_TO_READ_THEN_WRITE above compatibility level 11: the reader
-	 * does not pass at a timeout. An idle owner's gate has it in place of
-	 * that bit. */
-	GW_TO_READ_STRICTLY = 1024,
+	/* Only in a lasting gate, and stops no session. It replaces
+	 * GW_TO_READ_THEN_WRITE while the gate's owner is idle. */
+	GW_OWNER_IS_IDLE = 1024,
 	/* Only in a lasting gate, and stops no session. The first write after a
 	 * locking clause then asks a node. */
 	GW_TO_WRITE_LOCKED = 2048,
-	/* Only a strict reader has these. Gates have them from
-	 * CL_FEATURE_LOCK_RULES on, also while the owner is idle. */
+	/* Only a strict reader has the last three: one above compatibility
+	 * level 11 that has no snapshot yet. It does not pass at a timeout.
+	 * Gates have them from CL_FEATURE_LOCK_RULES on, also while the owner
+	 * is idle. */
 	GW_TO_READ_LAZILY_STRICTLY = 4096,
-	GW_TO_READ_COLUMNS = 8192, /* it names the table */
-	GW_TO_READ_ALL_COLUMNS = 16384
+	GW_TO_READ_DEFINITION = 8192, /* it locks rows, or may write later */
+	GW_TO_READ_STRICTLY = 16384
 };
 
 #endif

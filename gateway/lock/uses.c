@@ -82,6 +82,9 @@ struct gw_uses {
 	uint32_t gated;  /* gw_uses_take_gated */
 	bool in_snapshot;
 	bool timed_out; /* the transaction has passed a lasting gate for that */
+	/* The last session whose uncommitted change or lock the transaction has
+	 * passed where PostgreSQL waits; or 0. */
+	uint32_t passed_owner;
 
 	/* The ids of the gate at which it waits, and of one that its statement
 	 * may pass; or 0. */
@@ -178,6 +181,41 @@ note_access(const struct gw_uses *u, struct access *x)
 	return x;
 }
 
+static bool
+is_unused(const struct use *x)
+{
+	return !x->read.first_portal && !x->write.first_portal &&
+	       !x->lock.first_portal;
+}
+
+/* Returns the other session that has a lasting gate against the intent, or 0.
+ */
+static uint32_t
+owner_of_gate(const struct gw_uses *u, uint32_t oid, unsigned to)
+{
+	LIST_FOREACH(at, &u->worker->uses->gates)
+	{
+		const struct gate *g = LIST_ENTRY(at, struct gate, link);
+
+		if (g->lasting && g->letter.pid != pid_of(u) &&
+		    gw_uses_wanted(&g->letter, oid) & to)
+			return g->letter.pid;
+	}
+	return 0;
+}
+
+/* Precedes the note of a read. */
+static void
+note_passed_gate(struct gw_uses *u, const struct use *x)
+{
+	uint32_t owner = owner_of_gate(u, x->oid,
+	    GW_TO_READ_DEFINITION | GW_TO_READ_LAZILY_STRICTLY |
+		GW_TO_OPEN_CURSOR);
+
+	if (owner && is_unused(x))
+		u->passed_owner = owner;
+}
+
 void
 gw_uses_enter(struct gw_uses *u, uint64_t portal, bool in_snapshot, unsigned to)
 {
@@ -190,11 +228,12 @@ bool
 gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to)
 {
 	struct use *use = use_of(u, oid);
-	struct access *x =
-	    note_access(u, to & GW_TO_WRITE ? &use->write : &use->read);
+	struct access *x = to & GW_TO_WRITE ? &use->write : &use->read;
 	bool added = x->last_statement != u->statement;
 
-	x->last_statement = u->statement;
+	if (!(to & GW_TO_WRITE))
+		note_passed_gate(u, use);
+	note_access(u, x)->last_statement = u->statement;
 	use->read_in_block |= (to & GW_TO_READ_IN_BLOCK) != 0;
 	if (to & GW_TO_WRITE && !(to & GW_TO_LOCK_ROWS))
 		note_access(u, &use->change)->last_statement = u->statement;
@@ -248,6 +287,8 @@ reach_table(const struct gw_stmt *s, const struct cl_table *t, unsigned to)
 	    (writes || t->partitioning.parent || t->n_parents)) {
 		struct use *x = use_of(s->view->uses, cl_table_oid(t));
 
+		if (!writes)
+			note_passed_gate(s->view->uses, x);
 		(void)note_access(s->view->uses, writes ? &x->write : &x->read);
 		x->may_write_later |=
 		    (s->view->uses->intent & GW_TO_READ_THEN_WRITE) != 0;
@@ -310,6 +351,7 @@ gw_uses_end_transaction(struct gw_uses *u)
 	u->index = NULL;
 	u->n = u->savepoint = 0;
 	u->timed_out = false;
+	u->passed_owner = 0;
 	gw_uses_end_statement(u);
 	u->transaction = u->statement;
 }
@@ -423,7 +465,7 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 {
 	unsigned uses = x->read.first_portal ? GW_HAS_READ : 0;
 
-	if (uses && x->read_in_block && !x->lock.first_portal)
+	if (x->read_in_block && !x->lock.first_portal && !is_unused(x))
 		uses |= GW_MAY_READ_AGAIN;
 	if (x->change.first_portal && !mutate("write_counts_as_lock"))
 		uses |= GW_HAS_CHANGED;
@@ -493,7 +535,8 @@ is_running_user(const struct gw_uses *u, const struct use *x,
 	return wanted & GW_IS_READING ||
 	       (wanted & GW_IS_WRITING &&
 		   write->last_statement == u->statement &&
-		   !passes_writer(u, x, m, wanted)) ||
+		   !passes_writer(u, x, m, wanted) &&
+		   !u->session->has_pruned(u->arg, x->oid, m)) ||
 	       (wanted & GW_WRITES_UNLOCKED &&
 		   x->load_statement == u->statement) ||
 	       (wanted & GW_MAY_REACH &&
@@ -521,7 +564,8 @@ runs_without_lost_rows(const struct gw_uses *u, const struct cl_users_get *m)
 
 /* A reader that lasting gates do not stop has no stake in its rows. A stream of
  * such readers would otherwise fail every attempt of the change. One that has
- * passed an idle owner has none while its statement can do without them. */
+ * passed an idle owner has none while its statement can do without them. One
+ * that has passed the sender is in no cycle that PostgreSQL would have. */
 static enum gw_stake
 stake_of(const struct gw_uses *u, const struct use *x,
     const struct cl_users_get *m, bool cursor)
@@ -544,6 +588,8 @@ stake_of(const struct gw_uses *u, const struct use *x,
 	    (misses_rows || (cursor && wanted & GW_BREAKS_CURSORS)) &&
 	    !mutate("losing_reader_overtaken"))
 		return GW_STAKE_FAILURE;
+	if (u->passed_owner == m->pid && m->pid)
+		return GW_STAKE_STATEMENT;
 	return cursor || has_written ||
 		       (wanted & ~(writers | GW_HAS_CHANGED) &&
 			   is_earlier(u, &x->read))
@@ -571,17 +617,19 @@ is_user(
 				  wanted & GW_IS_READING ? NULL : m);
 		enum gw_stake stake;
 
-		if (is_running_user(u, x, m, wanted) ||
-		    (m->searches && has_searched(u, x, wanted)))
+		if (!out->oid &&
+		    (is_running_user(u, x, m, wanted) ||
+			(m->searches && has_searched(u, x, wanted))))
 			out->oid = x->oid;
 		if (!cursor && !(wanted & lasting_uses(u, x)) &&
 		    !needs_partner(u, x, m, wanted))
 			continue;
-		out->oid = x->oid;
 		out->since = u->transaction;
 		stake = stake_of(u, x, m, cursor);
-		if (stake > out->stake)
+		if (stake >= out->stake) {
+			out->oid = x->oid;
 			out->stake = (uint8_t)stake;
+		}
 	}
 	return out->oid != 0;
 }
@@ -653,10 +701,7 @@ move_gate(struct gw_worker *w, const struct cl_users_get *m)
 static bool
 is_newcomer(struct gw_uses *u, uint32_t oid)
 {
-	const struct use *x = use_of(u, oid);
-
-	return !x->read.first_portal && !x->write.first_portal &&
-	       !x->lock.first_portal;
+	return is_unused(use_of(u, oid));
 }
 
 /* A session passes a gate whose owner is waiting for it. */
@@ -671,7 +716,7 @@ stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
 		return false;
 	if (g->lasting && wanted & to & GW_TO_WRITE_VIEW)
 		return true;
-	if (wanted & ~to & GW_TO_READ_STRICTLY && g->lasting &&
+	if (g->lasting && wanted & GW_OWNER_IS_IDLE && !(wanted & to) &&
 	    is_newcomer(u, oid))
 		use_of(u, oid)->passed_idle = true;
 	if (g->lasting)
@@ -717,15 +762,7 @@ bool
 gw_gates_keep(const struct gw_uses *u, uint32_t oid, unsigned to)
 {
 	remove_open_gates(u->worker);
-	LIST_FOREACH(at, &u->worker->uses->gates)
-	{
-		const struct gate *g = LIST_ENTRY(at, struct gate, link);
-
-		if (g->lasting && g->letter.pid != pid_of(u) &&
-		    gw_uses_wanted(&g->letter, oid) & to)
-			return true;
-	}
-	return false;
+	return owner_of_gate(u, oid, to) != 0;
 }
 
 bool
@@ -757,7 +794,8 @@ gw_uses_waits_early(const struct gw_uses *u)
 static unsigned
 intent_at_partition(const struct gw_uses *u)
 {
-	return GW_TO_READ_THEN_WRITE | (u->intent & GW_TO_READ_STRICTLY);
+	return u->intent & (GW_TO_READ_THEN_WRITE | GW_TO_READ_DEFINITION |
+			       GW_TO_READ_STRICTLY);
 }
 
 struct err *
@@ -768,7 +806,7 @@ gw_uses_reach_read(
 	const struct cl_table *of;
 	const struct gate *g;
 
-	if (u && u->intent & GW_TO_READ_THEN_WRITE && gw_gates_any(u) &&
+	if (u && gw_gates_any(u) && intent_at_partition(u) &&
 	    (of = t->index ? cl_catalog_table(s->catalog, t->index->table)
 			   : t) &&
 	    (of->partitioning.parent || of->n_parents) &&

@@ -136,6 +136,23 @@ gw_affected_by_rule(struct gw_user_wait *w, const struct cl_catalog *c,
 	add_ancestors_and_end(&o, w, rule, GW_READERS_ABOVE);
 }
 
+void
+gw_affected_blocks(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_object *relation)
+{
+	const struct cl_table *t = &relation->u.table;
+	bool is_child = relation->kind == CL_TABLE &&
+			(t->partitioning.parent || t->n_parents);
+	struct origins o;
+
+	gw_users_add(w, cl_object_oid(relation), GW_RULE_ALTERS, GW_BLOCKS);
+	if (!is_child)
+		return;
+	o = origins_of(w->arena, c, t);
+	gw_users_add(w, cl_table_oid(t), GW_RULE_ALTERS, GW_BLOCKS_OF_CHILD);
+	add_ancestors_and_end(&o, w, GW_RULE_ALTERS, GW_BLOCKS_ABOVE);
+}
+
 static void
 add_readers_of_parents(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *t)
@@ -165,19 +182,8 @@ keeps_columns(const struct cl_table *from, const struct cl_table *to)
 	return true;
 }
 
-static bool
-adds_columns(const struct cl_table *from, const struct cl_table *to)
-{
-	for (uint32_t i = 0; i < to->n_columns; i++)
-		if (!(to->columns[i].flags &
-			(CL_COL_DROPPED | CL_COL_HIDDEN)) &&
-		    !cl_table_column_id(from, to->columns[i].id))
-			return true;
-	return false;
-}
-
-static bool
-keeps_parents(const struct cl_table *from, const struct cl_table *to)
+bool
+gw_keeps_parents(const struct cl_table *from, const struct cl_table *to)
 {
 	for (uint32_t i = 0; i < from->n_parents; i++)
 		if (i >= to->n_parents || to->parents[i] != from->parents[i])
@@ -206,7 +212,7 @@ gw_affected_by_table(struct gw_user_wait *w, const struct cl_catalog *c,
 		gw_affected_by_rule(w, c, from, GW_RULE_MOVES_ROWS);
 	if (to && !keeps_columns(from, to))
 		gw_affected_by_rule(w, c, from, GW_RULE_REMOVES_COLUMN);
-	if (to && !keeps_parents(from, to))
+	if (to && !gw_keeps_parents(from, to))
 		add_readers_of_parents(w, c, from);
 }
 
@@ -249,10 +255,9 @@ keeps_names(const struct cl_object *from, const struct cl_object *to)
 	return old_schema == new_schema && str_eq(was, is);
 }
 
-/* Whether a write through the view could go to other rows after the change. The
- * same text can name other tables at another time. */
-static bool
-redirects_writes(const struct cl_object *was, const struct cl_object *is)
+/* The same text can name other tables at another time. */
+bool
+gw_redirects_view(const struct cl_object *was, const struct cl_object *is)
 {
 	return !is || !keeps_names(was, is) ||
 	       !str_eq(
@@ -287,7 +292,7 @@ gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
 	if (!is || !keeps_names(was, is))
 		gw_users_add(
 		    w, cl_object_oid(was), GW_RULE_REMOVES_NAME, GW_READERS);
-	else if (was->kind == CL_VIEW && redirects_writes(was, is))
+	else if (was->kind == CL_VIEW && gw_redirects_view(was, is))
 		gw_users_add(
 		    w, cl_object_oid(was), GW_RULE_REDIRECTS_VIEW, GW_WRITERS);
 }
@@ -314,7 +319,7 @@ gw_affected_newcomers(struct gw_user_wait *w, const struct cl_catalog *from,
 			       *is;
 	const struct cl_object *view = cl_find(from, CL_VIEW, id);
 
-	if (view && redirects_writes(view, cl_find(to, CL_VIEW, id)) &&
+	if (view && gw_redirects_view(view, cl_find(to, CL_VIEW, id)) &&
 	    !mutate("view_writer_passes"))
 		gw_users_add(w, cl_object_oid(view), GW_RULE_REDIRECTS_VIEW,
 		    GW_NEWCOMERS);
@@ -335,7 +340,4 @@ gw_affected_newcomers(struct gw_user_wait *w, const struct cl_catalog *from,
 	if (is && !keeps_columns(&was->u.table, &is->u.table))
 		gw_affected_newcomers_by_rule(
 		    w, from, &was->u.table, GW_RULE_REMOVES_COLUMN);
-	if (is && adds_columns(&was->u.table, &is->u.table))
-		gw_affected_newcomers_by_rule(
-		    w, from, &was->u.table, GW_RULE_ADDS_COLUMN);
 }

@@ -20,6 +20,9 @@ void gw_affected_partner(struct gw_user_wait *w, const struct cl_catalog *c,
 /* Adds the readers that the rule waits for, also through t's ancestors. */
 void gw_affected_by_rule(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *t, enum gw_rule rule);
+/* Adds the open blocks that have used a table or view (exclusive.h). */
+void gw_affected_blocks(struct gw_user_wait *w, const struct cl_catalog *c,
+    const struct cl_object *relation);
 /* Adds the users that cannot go on when the object with this id, of any kind,
  * changes between the two catalogs. Most changes harm no reader. */
 void gw_affected_readers(struct gw_user_wait *w, const struct cl_catalog *from,
@@ -29,6 +32,12 @@ void gw_affected_by_table(struct gw_user_wait *w, const struct cl_catalog *c,
     const struct cl_table *from, const struct cl_table *to);
 /* Returns whether `to`, which may be NULL, has the rows of `from`. */
 bool gw_keeps_rows(const struct cl_table *from, const struct cl_table *to);
+/* Returns whether `to` is still a partition or child of all parents of `from`.
+ */
+bool gw_keeps_parents(const struct cl_table *from, const struct cl_table *to);
+/* Returns whether a view, which is dropped if `is` is NULL, may stand for other
+ * rows after the change. */
+bool gw_redirects_view(const struct cl_object *was, const struct cl_object *is);
 /* Adds the intents of the new readers that such a change would harm if they
  * passed its hold and then had to wait for it. */
 void gw_affected_newcomers(struct gw_user_wait *w,

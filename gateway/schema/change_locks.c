@@ -8,6 +8,7 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/affected.h"
 #include "gateway/schema/ddl_grant.h"
+#include "gateway/schema/exclusive.h"
 #include "gateway/schema/partners.h"
 #include "gateway/schema/rebind.h"
 #include "gateway/worker/worker.h"
@@ -401,8 +402,9 @@ lock_among_users(struct gw_change *ch, const struct gw_claims *claims,
 	struct gw_stmt *s = ch->stmt;
 	struct gw_pending *p = s->pending;
 	struct gw_user_wait later = {.stmt = s};
+	bool keeps_gate = hidden && s->locks && !gw_pending_wait_limit(s);
 
-	if (hidden && s->locks && !gw_pending_wait_limit(s))
+	if (keeps_gate)
 		later = newcomers_of(ch, claims);
 	/* The load has stopped the writers, and leaves readers to COMMIT. */
 	if (p->begins_load) {
@@ -414,6 +416,7 @@ lock_among_users(struct gw_change *ch, const struct gw_claims *claims,
 	if (p->n_undo)
 		w->overtakes = GW_STAKE_TRANSACTION;
 	add_harmed_readers(ch, claims, staged, w);
+	gw_exclusive_add(ch, claims, w, keeps_gate ? &later : NULL);
 	gw_partners_add_users(ch, claims, w);
 	if (manner_of(s) == GW_DDL_CONCURRENT)
 		TRY(prepare_detach(ch, w));
@@ -600,6 +603,7 @@ gw_pending_await_readers(struct gw_stmt *s, struct arena *a)
 	if (p->announced && manner_of(s) == GW_DDL_CONCURRENT)
 		gw_users_pass_snapshots(&w);
 	add_readers_of_truncated(&w, committed, own, guarded);
+	gw_exclusive_add_late(&w, committed);
 	return gw_users_exclude(&w, &p->gate);
 }
 

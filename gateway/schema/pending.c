@@ -45,6 +45,8 @@ reset(struct gw_pending *p)
 	    .manner = p->manner,
 	    .stays_local = p->stays_local,
 	    .asks_workers = p->asks_workers,
+	    .is_exclusive = p->is_exclusive,
+	    .is_strict = p->is_strict,
 	    .drop_unreachable = p->drop_unreachable,
 	    .writers_us = p->writers_us};
 }

@@ -47,6 +47,7 @@ struct gw_pending {
 	uint32_t n_events, events_cap;
 	struct map *drained; /* table ids, see pending_read.h; may be NULL */
 	struct gw_locked_table *locked; /* locked_read.c; in undo_arena */
+	bool is_exclusive, is_strict;   /* gw_exclusive_enter */
 	/* change_locks.c */
 	bool asks_workers, may_harm_readers;
 	bool out_of_patience;         /* skaidb.ddl_wait has ended a wait */

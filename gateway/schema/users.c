@@ -138,7 +138,7 @@ lasting_letter(struct gw_gate *g, struct arena *a)
 		    mutate("idle_gate_closed"))
 			continue;
 		if (all[i].uses & GW_TO_READ_THEN_WRITE)
-			all[i].uses |= GW_TO_READ_STRICTLY;
+			all[i].uses |= GW_OWNER_IS_IDLE;
 		all[i].uses &=
 		    (uint16_t) ~(GW_TO_READ_THEN_WRITE | GW_TO_READ_LAZILY);
 	}
@@ -223,16 +223,39 @@ send_briefly(const struct gw_user_wait *w, const struct cl_users_get *m)
 	return sent;
 }
 
+static unsigned
+kept_intents(const struct gw_gate *g, uint32_t oid)
+{
+	unsigned intents = 0;
+
+	for (uint32_t i = 0; g && i < g->n; i++)
+		if (g->extensions[i].relation.oid == oid)
+			intents |= g->extensions[i].relation.uses;
+	return intents;
+}
+
+/* The statements of a migration often change one table, and need one letter. */
+static bool
+is_kept(const struct gw_gate *g, const struct gw_user_wait *w)
+{
+	for (uint32_t i = 0; i < w->n; i++)
+		if (w->relations[i].uses &
+		    ~kept_intents(g, w->relations[i].oid))
+			return false;
+	return !w->n || g->idle_renewals < IDLE_RENEWALS;
+}
+
 bool
-gw_gate_keep(struct gw_gate **gate, const struct gw_user_wait *w)
+gw_gate_keep(struct gw_gate **gate, struct gw_user_wait *w)
 {
 	struct gw_stmt *s = w->stmt;
 	struct cl_users_get m = {.pid = cl_session_pid(s->ops->session)};
 	const struct cl_relay_sent *sent;
 	struct gw_gate *g = *gate;
 
-	if (!w->n || mutate("no_lasting_gate"))
+	if (is_kept(g, w) || mutate("no_lasting_gate"))
 		return false;
+	w->n = merge_by_oid(w->relations, w->n);
 	if (!g) {
 		g = *gate = new_gate(s->worker, &m, GW_GATE_KEEP);
 		g->owner = s->ops;
@@ -268,6 +291,25 @@ gw_gate_guarded(const struct gw_gate *g, struct arena *a)
 			map_put(oids, MAP_KEY(&g->extensions[i].relation.oid),
 			    oids);
 	return oids;
+}
+
+bool
+gw_gate_stops_blocks(const struct gw_gate *g, uint32_t oid)
+{
+	return (kept_intents(g, oid) & GW_TO_READ_DEFINITION) != 0;
+}
+
+uint32_t
+gw_gate_each_redefined(const struct gw_gate *g, size_t *at)
+{
+	while (g && *at < g->n) {
+		const struct cl_relation_uses *r =
+		    &g->extensions[(*at)++].relation;
+
+		if (r->uses & GW_TO_READ_DEFINITION)
+			return r->oid;
+	}
+	return 0;
 }
 
 bool
@@ -333,6 +375,9 @@ put_user(struct round *r, struct map *users, const struct cl_user *u)
 static bool
 may_overtake(const struct round *r, const struct cl_user *u)
 {
+	if (r->w->what->keeps_order && u->stake == GW_STAKE_TRANSACTION &&
+	    gw_uses_wanted(&r->letter, u->oid) & GW_MAY_READ_AGAIN)
+		return false;
 	return u->stake <= r->w->what->overtakes &&
 	       !mutate("waiting_user_awaited");
 }

@@ -19,6 +19,8 @@ struct gw_user_wait {
 	/* A user that waits for this transaction is overtaken if it has at most
 	 * this stake. Otherwise the two are deadlocked. */
 	enum gw_stake overtakes;
+	/* But a block that would see two definitions is not (exclusive.h). */
+	bool keeps_order;
 	/* Tables that get barriers, and a lock of `mode` at the lock manager.
 	 */
 	const struct cl_table *const *tables;
@@ -63,14 +65,18 @@ struct err *gw_users_exclude(struct gw_user_wait *w, struct gw_gate **out);
 bool gw_gate_covers(const struct gw_gate *g, const struct gw_user_wait *w);
 /* Extends a lasting gate, or with NULL in *g makes one. The relations of `w`
  * have newcomers. Yields; a worker that does not answer gets the
- * gate with a renewal. Returns whether all workers have it, and have no writes
- * left to report (gw_rowlocks_serve_gate). */
-bool gw_gate_keep(struct gw_gate **g, const struct gw_user_wait *w);
+ * gate with a renewal. Returns true only if all workers have it, and have no
+ * writes left to report (gw_rowlocks_serve_gate). */
+bool gw_gate_keep(struct gw_gate **g, struct gw_user_wait *w);
 /* Undoes the extensions since a savepoint of row locks. `g` may be NULL. */
 void gw_gate_back(struct gw_gate *g, uint32_t savepoint);
 /* Returns the tables whose rows the lasting gate, or NULL, guards. The keys are
  * their OIDs. */
 struct map *gw_gate_guarded(const struct gw_gate *g, struct arena *a);
+/* Returns whether the lasting gate, or NULL, keeps blocks from a relation's old
+ * definition. The second function returns each such OID, and then 0. */
+bool gw_gate_stops_blocks(const struct gw_gate *g, uint32_t oid);
+uint32_t gw_gate_each_redefined(const struct gw_gate *g, size_t *at);
 /* Lets new users in at each worker that has this worker's catalog version, and
  * clears *g, which may be NULL already. Does not yield. */
 void gw_gate_open(struct gw_gate **g);

@@ -1,5 +1,6 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/uses.h"
+#include "gateway/schema/exclusive.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/counting.h"
 #include "gateway/session/failure_log.h"
@@ -164,6 +165,12 @@ gw_session_begin(struct gw_session *s, struct gw_portal *p)
 	gw_pending_stay_local(s->pending, gw_txn_stays_local(p->st->stmt));
 	gw_pending_ask_workers(s->pending,
 	    !d->compat_level || d->compat_level >= CL_FEATURE_TABLE_USERS);
+	/* The queries of a function that DDL calls are part of that DDL. */
+	if (!s->nesting.routine || p->plan->prepared->utility ||
+	    p->plan->prepared->n_new)
+		gw_exclusive_enter(s->pending, gw_txn_is_exclusive(p->st->stmt),
+		    !d->compat_level ||
+			d->compat_level >= CL_FEATURE_LOCK_RULES);
 	if (!gw_txn_changes_cluster(p->st->stmt)) {
 		p->stmt.pending = s->pending;
 		p->stmt.view = gw_pending_view(s->pending);

@@ -39,8 +39,14 @@ intent_of(const struct sql_need *n, unsigned of_statement)
 {
 	if (!need_writes(n))
 		return of_statement;
+	/* Row locks pass some schema holds, which stop every write. */
 	if (gw_implied_mode(n) == CL_ROW_SHARE_MODE)
-		return GW_TO_WRITE | GW_TO_LOCK_ROWS;
+		return GW_TO_WRITE | GW_TO_LOCK_ROWS |
+		       (of_statement & GW_TO_READ_DEFINITION
+			       ? of_statement & (GW_TO_READ_IN_BLOCK |
+						    GW_TO_READ_DEFINITION |
+						    GW_TO_READ_STRICTLY)
+			       : 0);
 	return GW_TO_WRITE | (of_statement & GW_TO_LOAD);
 }
 
@@ -88,6 +94,7 @@ intent_of_statement(const struct gw_session *s, const struct gw_statement *st,
 	const struct sql_prepared *q = st->plan ? st->plan->prepared : NULL;
 	unsigned to = s->txn != GW_TXN_IDLE ? GW_TO_READ_IN_BLOCK : 0;
 	bool may_write = to || s->nesting.routine || (q && q->writes);
+	bool strict = reads_strictly(s);
 
 	if (st->stmt->kind == SQL_STMT_COPY && st->stmt->u.copy.from)
 		return GW_TO_LOAD;
@@ -96,16 +103,20 @@ intent_of_statement(const struct gw_session *s, const struct gw_statement *st,
 	/* REFRESH cannot restart either, once it holds its view. */
 	if (st->stmt->kind == SQL_STMT_REFRESH)
 		to |= GW_TO_OPEN_CURSOR;
-	if (!may_write || d->read_only || passes_for_snapshot(s) ||
-	    (q && q->as_of) || (p && gw_nested_reads_as(s, p)) ||
+	if (s->snapshot || (q && q->as_of) || (p && gw_nested_reads_as(s, p)) ||
 	    (d->compat_level && d->compat_level < CL_FEATURE_TABLE_USERS))
+		return to;
+	if (strict)
+		to |= GW_TO_READ_STRICTLY |
+		      (s->nesting.routine ? GW_TO_READ_IN_BLOCK : 0);
+	if (strict && !d->read_only && (may_write || (q && q->locks)))
+		to |= GW_TO_READ_DEFINITION;
+	if (!may_write || d->read_only || passes_for_snapshot(s))
 		return to;
 	if (to & GW_TO_OPEN_CURSOR &&
 	    (s->nesting.routine || (q && !can_read_ahead(q))))
-		to |= GW_TO_READ_LAZILY;
-	if (reads_strictly(s))
-		to |= GW_TO_READ_STRICTLY |
-		      (to & GW_TO_READ_LAZILY ? GW_TO_READ_LAZILY_STRICTLY : 0);
+		to |= GW_TO_READ_LAZILY |
+		      (strict ? GW_TO_READ_LAZILY_STRICTLY : 0);
 	return to | GW_TO_READ_THEN_WRITE;
 }
 
@@ -167,6 +178,78 @@ has_cursor_on(void *arg, uint32_t oid, const struct cl_users_get *m)
 		if (still_reads(p, oid, m))
 			return true;
 	return still_reads(s->unnamed_portal, oid, m);
+}
+
+struct subtree {
+	const struct cl_catalog *catalog;
+	const struct cl_table *top;
+	bool whole; /* or else only the top */
+};
+
+static bool
+is_in_subtree_ev(const void *subtree, const struct cl_table *t)
+{
+	const struct subtree *x = subtree;
+
+	return t->id == x->top->id ||
+	       (x->whole && cl_descends_from(x->catalog, t, x->top));
+}
+
+static bool
+no_table_ev(const void *arg, const struct cl_table *t)
+{
+	(void)arg;
+	(void)t;
+	return false;
+}
+
+/* Only a query of one table tells which children it has not pruned. The other
+ * cursors go on with the child as it was. */
+static bool
+scans(const struct gw_portal *c, const struct cl_table *named,
+    const struct subtree *x)
+{
+	uint32_t oid = cl_table_oid(named);
+
+	if (is_in_subtree_ev(x, named))
+		return x->whole || !named->partitioning.strategy;
+	return c->run->cursor &&
+	       sql_cursor_prunes(c->run->cursor, oid, no_table_ev, NULL) &&
+	       !sql_cursor_prunes(c->run->cursor, oid, is_in_subtree_ev, x);
+}
+
+static bool
+is_cursor_on(const struct gw_portal *c, const struct subtree *x)
+{
+	if (c->run->owns_inner)
+		c = c->inner;
+	if (!c->plan || c->failed || (c->run->hold && !c->run->kept) ||
+	    !(c->run->is_cursor || (c->run->cursor && c->run->taken)))
+		return false;
+	for (const struct sql_need *n = c->plan->prepared->needs; n;
+	     n = n->next) {
+		const struct cl_table *named =
+		    n->system ? NULL : cl_catalog_table(x->catalog, n->id);
+
+		if (named && scans(c, named, x))
+			return true;
+	}
+	return false;
+}
+
+bool
+gw_session_has_cursor_on(
+    struct gw_portal *p, const struct cl_table *t, bool with_partitions)
+{
+	const struct subtree x = {
+	    p->env.catalog, t, with_partitions && t->partitioning.strategy};
+	struct str name;
+	void *c;
+
+	for (size_t at = 0; map_next(p->session->portals, &at, &name, &c);)
+		if (c != p && is_cursor_on(c, &x))
+			return true;
+	return false;
 }
 
 static bool
@@ -340,25 +423,6 @@ awaits_views(const struct gw_session *s)
 	return !level || level >= CL_FEATURE_TABLE_USERS;
 }
 
-/* Only such a read can depend on the absence of a further column. */
-static bool
-reads_all_columns(const struct cl_catalog *c, const struct sql_need *n)
-{
-	const struct cl_table *t =
-	    n->system ? NULL : cl_catalog_table(c, n->id);
-
-	for (uint32_t i = 0; t && i < t->n_columns; i++) {
-		const struct cl_column *column = &t->columns[i];
-
-		if (!(column->flags & (CL_COL_DROPPED | CL_COL_HIDDEN)) &&
-		    !(n->whole & CL_SELECT) &&
-		    (column->id >= n->n_columns ||
-			!(n->columns[column->id] & CL_SELECT)))
-			return false;
-	}
-	return t != NULL;
-}
-
 /* Returns at a moment when no gate stops any of the needs. */
 static struct err *
 pass_gates(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
@@ -371,10 +435,6 @@ pass_gates(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 
 		if (n->kind == CL_VIEW && need_writes(n) && awaits_views(s))
 			to |= GW_TO_WRITE_VIEW;
-		if (to & GW_TO_READ_STRICTLY)
-			to |= GW_TO_READ_COLUMNS |
-			      (reads_all_columns(c, n) ? GW_TO_READ_ALL_COLUMNS
-						       : 0);
 		if (gw_gates_stop(s->relations, oid, to)) {
 			TRY(await_gate(s, a, c, oid, to));
 			n = needs;

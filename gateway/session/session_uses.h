@@ -23,6 +23,10 @@ struct err *gw_session_use_sequence(
 /* A change that could not restart at its checks of foreign keys fails here, as
  * gw_view_may_write, if their other table is being replaced. */
 struct err *gw_portal_meet_partner_holds(struct gw_portal *p);
+/* Returns whether an open cursor of the portal's session reads the table. A
+ * partitioned one has no rows to read, unless `with_partitions` is set. */
+bool gw_session_has_cursor_on(
+    struct gw_portal *p, const struct cl_table *t, bool with_partitions);
 /* As gw_statement_plan, for Parse and Bind. It waits at gates, so that Execute
  * still finds the columns that the client was told. */
 struct err *gw_statement_plan_for_client(

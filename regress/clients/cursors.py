@@ -115,6 +115,7 @@ def read_across(c: w.Conn, setup: str, change: str, fetched: int) -> None:
 @claim
 def a_cursor_keeps_its_rows_when_its_transaction_changes_the_table() -> None:
     c = w.Conn()
+    run(c, "set skaidb.compatibility_level = 11")  # Later programs get 55006.
     create = "begin;" + fill("cu_ddl", 5)
     setups = [(create + "commit; begin;", 0), (create, 1),
               (create + "commit; begin isolation level serializable;", 1),

@@ -115,7 +115,7 @@ PASSING = (
     ("truncate u, twig", "create or replace function one() returns int return 2"),
     ("truncate u, twig", "alter domain small drop constraint small_check"),
 )
-WORDS = {"WAIT": "waits", "PASS": "passes", "LESS": "passes *"}
+WORDS = {"WAIT": "waits", "PASS": "passes", "LESS": "passes *", "NEWER": "waits †"}
 pool = concurrent.futures.ThreadPoolExecutor(2)
 
 
@@ -296,7 +296,9 @@ def postgresql_orders_those_pairs_alike():
 def skaidb_waits_as_the_rules_say():
     with Cluster(nodes=1, gateways=2) as cluster:
         run_examples(cluster.connect(0), cluster.connect(1))
-        run_cells(cluster.connect(0), cluster.connect(1), ("WAIT",))
+        run_cells(cluster.connect(0), cluster.connect(1), ("WAIT", "NEWER"))
+        older = cluster.connect(0, options="-c skaidb.compatibility_level=11")
+        run_cells(older, cluster.connect(1), ("WAIT",))
         run_row_cells(cluster.connect(0).cursor(), cluster.connect(1).cursor())
 
 
@@ -304,7 +306,7 @@ def skaidb_waits_as_the_rules_say():
 def postgresql_differs_only_in_the_marked_cells():
     with Postgres("fsync = off") as server:
         run_examples(server.connect(), server.connect())
-        run_cells(server.connect(), server.connect(), ("WAIT", "LESS"))
+        run_cells(server.connect(), server.connect(), ("WAIT", "NEWER", "LESS"))
         run_row_cells(server.connect().cursor(), server.connect().cursor())
 
 

@@ -25,6 +25,8 @@ SCHEMA = """
 COUNT = "select count(*) from t"
 # The readers of release 0.5.0 pass more uncommitted changes.
 BEGIN_11 = "begin; set local skaidb.compatibility_level = 11;"
+# Its changes wait for fewer readers.
+SET_11 = "set skaidb.compatibility_level = 11;"
 
 
 def fresh():
@@ -121,10 +123,11 @@ def a_harmless_change_passes_readers():
     reader = Session("begin; table other; select * from tree where k = 1;"
                      "savepoint s; table log; rollback to s;"
                      "declare c cursor for select id from t; fetch c")
-    for change in ("alter table t add note text", "create index on t (spare)",
-                   "alter table t add check (v > 0)", "vacuum full other",
-                   "drop table log",
-                   "truncate leaf2", "create table leaf3 partition of tree default"):
+    for change in ("create index on t (spare)", "vacuum full other", "drop table log",
+                   "truncate leaf2", "create table leaf3 partition of tree default",
+                   "alter table leaf3 add foreign key (k) references t",
+                   SET_11 + "alter table t add note text",
+                   "alter table t add check (v > 0)"):
         equal((change, owner.run(change)), (change, None))
     equal(len(reader.run("fetch all c")), 2999)
 
@@ -171,7 +174,7 @@ def row_locks_pass_such_a_change_and_writes_wait():
         Session(lock % 4 + "insert into log values (1); commit")
         writes = [s.blocked("update t set v = 0 where id = %d returning spare" % n,
                             by=owner) for s, n in ((early, 1), (late, 2))]
-        equal(owner.run("create index on t (spare); alter table t add x int;"
+        equal(owner.run(SET_11 + "create index on t (spare); alter table t add x int;"
                         "create table child (id int references t);" + end), None)
         equal([w.result() for w in writes], [[(spare,)]] * 2)
         equal([s.run("commit") for s in (early, late, idle)], [None] * 3)
@@ -370,7 +373,7 @@ def reindex_starts_again_for_a_later_writer_that_changes_the_table():
 def a_block_passes_a_reader_that_waits_for_its_earlier_change():
     owner = fresh()
     owner.run("begin; alter table t add later int")
-    user = Session("begin; select count(*) from t, other")
+    user = Session(BEGIN_11 + "select count(*) from t, other")
     written = user.blocked("insert into t values (-1)", by=owner)
     equal(owner.run("alter table other drop v; drop table other cascade; commit"), None)
     equal((written.result(), user.run("commit")), (None, None))
@@ -402,21 +405,26 @@ def at_work(session):
 
 
 @claim
-def only_a_reader_that_may_write_waits_for_an_uncommitted_truncate():
+def a_reader_without_a_snapshot_waits_for_an_uncommitted_truncate():
     for change in ("truncate t", "drop table t; create table t ()",
                    "alter table t rename to old; create table t ()"):
         owner, user = fresh(), Session()
         owner.run("begin; savepoint s; truncate other; rollback to s;" + change)
         with at_work(owner):
-            for first in ("", "begin read only;",
+            for first in (BEGIN_11 + "set transaction read only;",
                           BEGIN_11 + "set local lock_timeout = 20;",
-                          "begin isolation level repeatable read; select;",
+                          "begin isolation level repeatable read; table other;",
                           "set local skaidb.compatibility_level = 10;"):
                 equal((first, user.run(first + COUNT)), (first, [(3000,)]))
                 user.run("rollback")
+            equal(Session(SET_11).run(COUNT), [(3000,)])
             equal(user.run("begin; table other"), [(1, 0)])
-            counted = user.blocked(COUNT, by=owner)
-        equal((owner.run("commit"), counted.result()), (None, [(0,)]))
+            counts = [user.blocked(COUNT, by=owner)] + [
+                Session().blocked(first + COUNT, by=owner)
+                for first in ("begin isolation level repeatable read;", "")
+                if first or "rename" not in change]
+        equal((owner.run("commit"), [count.result() for count in counts]),
+              (None, [[(0,)]] * len(counts)))
 
 
 @claim
@@ -480,15 +488,13 @@ def above_level_11_a_reader_waits_for_an_idle_owner_or_times_out():
 def above_level_11_a_reader_that_may_write_sees_one_set_of_columns():
     for change, rows in (("add x int default 5", [(1, 0, 5)]), ("drop v", [(1,)]),
                          ("rename v to w", [(1, 0)]),
-                         ("alter v type text", [(1, "0")])):
+                         ("alter v type text", [(1, "0")]),
+                         ("alter v set default 1", [(1, 0)])):
         owner, user = fresh(), Session()
         owner.cur.execute("begin; alter table other " + change)
         for first in "", "begin read only;", BEGIN_11:
             equal((user.run(first + "table other"), user.run("rollback")),
                   ([(1, 0)], None))
-        if "add" in change:
-            equal((user.run("begin; select id from other"), user.run("rollback")),
-                  ([(1,)], None))
         read = user.blocked("begin; table other", by=owner)
         equal((owner.run("commit"), read.result(),
                user.run("delete from other returning *")), (None, rows, rows))
@@ -626,11 +632,12 @@ def nowait_is_refused_beside_users_that_no_node_knows():
 
 @claim
 def only_a_reader_of_the_replaced_partition_waits():
-    for change in "truncate leaf2", "drop table leaf2":
+    for change, begin in (("truncate leaf2", "begin;"),
+                          (SET_11 + "drop table leaf2", BEGIN_11)):
         owner, user = fresh(), Session()
         owner.run("begin;" + change)
         with at_work(owner):
-            equal(user.run("begin; select * from tree where k = 1"), [(1,)])
+            equal(user.run(begin + "select * from tree where k = 1"), [(1,)])
             rows = user.blocked("table tree", by=owner)
             count = Session("begin").blocked("select count(*) from tree", by=owner)
         equal((owner.run("commit"), rows.result(), count.result()),
@@ -690,7 +697,7 @@ def a_statement_on_a_parent_survives_the_change_of_a_later_child():
                user.run("commit")), (statement, None, rows, None))
     owner.cur.execute("begin; create table rest partition of tree default; commit;"
                       "begin; lock leaf2; alter table heir drop w")
-    equal(user.run("begin; delete from tree where k in (1, 3);"
+    equal(user.run(BEGIN_11 + "delete from tree where k in (1, 3);"
                    "update other set v = 3 where id + 0 = 1; commit"), None)
 
 
@@ -761,7 +768,7 @@ def a_rewrite_keeps_own_orphans_apart_from_those_of_others():
 @claim
 def a_reader_keeps_its_block_across_a_detach():
     owner, user = fresh(), Session("begin; prepare q as table tree; execute q")
-    owner.cur.execute("alter table tree detach partition leaf2")
+    owner.cur.execute(SET_11 + "alter table tree detach partition leaf2")
     equal([user.run(q) for q in ("execute q", "table leaf2",
                                  "delete from tree returning k", "commit")],
           [[(1,)], [(2,)], [(1,)], None])
@@ -1101,9 +1108,9 @@ def a_write_through_a_view_waits_for_its_replacement() -> None:
     """A write that passed would be missing from the copy."""
     for change, first in (
             ("drop view seen; create", "select"),
-            ("drop view seen; create", "begin; table seen"),
+            ("drop view seen; create", BEGIN_11 + "table seen"),
             ("alter view seen rename to former; create", "begin"),
-            ("create or replace", "begin; table seen")):
+            ("create or replace", BEGIN_11 + "table seen")):
         owner, writer = fresh(), Session()
         owner.cur.execute(f"begin; {change} view seen as select n id from log;"
                           "insert into log select id from other")

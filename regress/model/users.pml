@@ -76,7 +76,11 @@ active [WORKERS] proctype session() {
 	plan = has_change[_pid];
 	atomic {
 		!closed[_pid] && (!needs_change[_pid] || has_change[_pid]) &&
+#if STRICT
+		    !(may_write && lasting[_pid]);
+#else
 		    !(may_write && lasting[_pid] && !was_idle);
+#endif
 		uses[_pid] = true;
 #ifndef NOT_REPLANNED
 		plan = has_change[_pid]
@@ -86,10 +90,12 @@ active [WORKERS] proctype session() {
 	:: skip				/* it only reads */
 	:: atomic { may_write -> waits[_pid] = held };
 		atomic { !held -> waits[_pid] = false };
+#if !STRICT
 		if
 		:: overtaken[_pid] && !(truncates && needs_rows[_pid]) -> plan = changed
 		:: else
 		fi;
+#endif
 		assert(!held)		/* a hold would fail its write */
 	fi;
 	atomic { assert(plan == changed); uses[_pid] = false }
@@ -197,7 +203,9 @@ active proctype change() {
 #endif
 	fi;
 	exclude();
-#ifndef NO_LASTING_GATE
+#if STRICT && !defined(ALTER_UNGATED)
+	for (i : 0 .. WORKERS - 1) { lasting[i] = true };
+#elif !defined(NO_LASTING_GATE)
 	for (i : 0 .. WORKERS - 1) { lasting[i] = truncates };
 #endif
 	held = true;

@@ -5,14 +5,16 @@
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
 
-#define MS        SCRIPT_MS
-#define RING_MAX  4u
-#define RINGS     6u
-#define OPEN_MS   2500u /* for how long an open ring must not fail */
-#define ENDS_MS   6000u
-#define GATEWAYS  2u
-#define N_KINDS   (sizeof kinds / sizeof *kinds)
-#define MIGRATION "CREATE TABLE n# (); "
+#define MS       SCRIPT_MS
+#define RING_MAX 4u
+#define RINGS    6u
+#define OPEN_MS  2500u /* for how long an open ring must not fail */
+#define ENDS_MS  6000u
+#define GATEWAYS 2u
+#define N_KINDS  (sizeof kinds / sizeof *kinds)
+/* A later program would fail rather than show a reader two definitions. */
+#define MIGRATION                                                              \
+	"SET LOCAL skaidb.compatibility_level = 11; CREATE TABLE n# (); "
 
 /* In the statements, # stands for the number of the link. */
 static const struct kind {

@@ -120,6 +120,32 @@ strict_reader_of_idle_reload(struct script *s)
 	script_await(s, user);
 }
 
+/* The first reader precedes the change, and the second one follows it. The
+ * third one passes it, and so precedes its COMMIT. */
+static void
+readers_of_new_column(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *user = script_session(s);
+	struct script_session *passer = script_session(s);
+
+	script_run(s, user, "BEGIN; " COUNT);
+	script_send(s, owner, "BEGIN; ALTER TABLE one ADD w int DEFAULT 7");
+	expect_busy(s, owner, 2000, true);
+	script_run(s, user, "COMMIT");
+	script_await(s, owner);
+	script_send(s, user, "BEGIN; SELECT to_json(one) ->> 'w' FROM one");
+	script_run(s, passer, "BEGIN READ ONLY; " COUNT);
+	script_send(s, owner, "COMMIT");
+	expect_busy(s, owner, 2000, true);
+	script_run(s, passer, "COMMIT");
+	script_await(s, owner);
+	script_expect(
+	    s, script_await(s, user), "7", "the reader follows the change");
+	script_run(s, user, "COMMIT");
+	script_run(s, owner, "ALTER TABLE one DROP w");
+}
+
 /* The cursor cannot store its rows, so the change has to fail. */
 static void
 cursor_before_reload(struct script *s)
@@ -129,7 +155,7 @@ cursor_before_reload(struct script *s)
 
 	script_run(s, owner, "BEGIN; ALTER TABLE one ALTER v SET DEFAULT 1");
 	script_run(
-	    s, user, "BEGIN; DECLARE c CURSOR FOR SELECT random() FROM one");
+	    s, user, BEGIN_11 "DECLARE c CURSOR FOR SELECT random() FROM one");
 	script_send(s, user, "UPDATE one SET v = 2; FETCH ALL c; COMMIT");
 	expect_error(s, owner, RELOAD "; COMMIT", ERRCODE_DEADLOCK_DETECTED);
 	script_await(s, user);
@@ -190,6 +216,37 @@ writer_at_gate(struct script *s)
 	script_await(s, owner);
 	script_run(s, writer, "COMMIT");
 	script_run(s, owner, "ALTER TABLE one DROP w");
+}
+
+static bool
+is_read(const struct script *s, const struct script_frame *f)
+{
+	(void)s;
+	return f->second_gateway && f->kind == CL_MSG_READ;
+}
+
+/* The reader's plan lacks a field that the row has. */
+static void
+reader_behind_new_field(struct script *s)
+{
+	struct script_session *owner = script_at_first_gateway(s);
+	struct script_session *reader = script_session(s);
+
+	script_run(s, owner,
+	    "DROP TABLE IF EXISTS crate; DROP TYPE IF EXISTS size; "
+	    "CREATE TYPE size AS (w int); "
+	    "CREATE TABLE crate (k int PRIMARY KEY, s size); "
+	    "INSERT INTO crate VALUES (1, '(1)')");
+	script_run(s, reader, "TABLE crate");
+	s->held.when = is_read;
+	script_send(s, reader,
+	    "SELECT ROW((s).*)::text || s::text FROM crate WHERE k = 1");
+	client_sleep(s->client, 10 * MS);
+	script_run(s, owner, "ALTER TYPE size ADD ATTRIBUTE h int");
+	script_run(s, owner, "UPDATE crate SET s.h = 2");
+	s->held.when = NULL;
+	script_expect(s, script_await(s, reader), "(1,2)(1,2)",
+	    "the plan has all fields of the row");
 }
 
 static bool
@@ -297,7 +354,9 @@ lockers_beside_key(struct script *s)
 	script_run(s, late, LOCK_ROW(2));
 	script_send(s, late, WRITE_ROW(2));
 	expect_busy(s, late, 1000, true);
-	script_run(s, owner, "ALTER TABLE one ALTER v DROP DEFAULT; COMMIT");
+	script_run(s, owner,
+	    "SET LOCAL skaidb.compatibility_level = 11; "
+	    "ALTER TABLE one ALTER v DROP DEFAULT; COMMIT");
 	script_await(s, late);
 	script_run(s, early, WRITE_ROW(1));
 	script_run(s, idle, "UPDATE fast SET v = 1; COMMIT");
@@ -327,7 +386,7 @@ locker_before_rewrite(struct script *s)
 	struct script_session *owner = script_at_first_gateway(s);
 	struct script_session *user = script_session(s);
 
-	script_run(s, owner, "BEGIN; " ADD_KEY " NOT VALID");
+	script_run(s, owner, BEGIN_11 ADD_KEY " NOT VALID");
 	script_run(s, user, LOCK_ROW(1));
 	script_send(s, owner, "ALTER TABLE one ALTER k TYPE numeric");
 	expect_busy(s, owner, 2000, true);
@@ -412,6 +471,8 @@ work(struct client *c)
 	    NAMED_SCRIPT(late_users), NAMED_SCRIPT(readers_of_reload),
 	    NAMED_SCRIPT(inserter_after_idle_reload),
 	    NAMED_SCRIPT(strict_reader_of_idle_reload),
+	    NAMED_SCRIPT(readers_of_new_column),
+	    NAMED_SCRIPT(reader_behind_new_field),
 	    NAMED_SCRIPT(cursor_before_reload),
 	    NAMED_SCRIPT(reader_beside_queued_lock),
 	    NAMED_SCRIPT(writer_at_gate), NAMED_SCRIPT(abandoned_gate),

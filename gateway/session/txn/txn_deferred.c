@@ -5,8 +5,10 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/session_uses.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/worker/view.h"
+#include "sql/bind/compatibility.h"
 
 #define REBINDS_MAX 8u /* of the checks, without a wait in between */
 
@@ -141,6 +143,31 @@ spares_checks(const struct sql_stmt *stmt, const struct cl_table *t)
 	       stmt->u.drop.object == SQL_OBJ_INDEX && !stmt->u.drop.cascade;
 }
 
+/* A cursor could go on with its table as it was, which programs of release
+ * 0.5.0 may rely on. It also outlives an index. */
+static bool
+disturbs_cursor(struct gw_portal *p, const struct cl_table *t)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+	bool only =
+	    stmt->kind == SQL_STMT_ALTER_TABLE ||
+	    (stmt->kind == SQL_STMT_CREATE_INDEX && stmt->u.create_index->only);
+
+	return (stmt->kind != SQL_STMT_DROP ||
+		   stmt->u.drop.object != SQL_OBJ_INDEX) &&
+	       gw_session_has_cursor_on(p, t, !only) &&
+	       !sql_written_for(p->arena, &p->env, SQL_RELEASE_11);
+}
+
+static struct err *
+in_use(struct gw_portal *p, const struct cl_table *t, const char *verb)
+{
+	return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
+	    "cannot %s \"%.*s\" because it is being used by active queries in "
+	    "this session",
+	    verb, STR_FMT(t->name));
+}
+
 static struct err *
 check_table(struct gw_portal *p, uint32_t id, const char *verb)
 {
@@ -148,10 +175,9 @@ check_table(struct gw_portal *p, uint32_t id, const char *verb)
 	bool pending = false;
 
 	if (t && gw_nested_uses_table(p, id))
-		return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
-		    "cannot %s \"%.*s\" because it is being used by active "
-		    "queries in this session",
-		    verb, STR_FMT(t->name));
+		return in_use(p, t, verb);
+	if (t && disturbs_cursor(p, t))
+		return sql_hint_release_11(in_use(p, t, verb));
 	if (t && sql_deferred_mark(p->session->deferred) &&
 	    !spares_checks(p->st->stmt, t))
 		TRY(run_unique_checks(p, cl_table_oid(t), &pending));
@@ -245,7 +271,8 @@ gw_deferred_allow(struct gw_session *s, struct gw_portal *p)
 	const struct sql_stmt *stmt = p->st->stmt;
 	const struct sql_drop *d = &stmt->u.drop;
 
-	if (!sql_deferred_mark(s->deferred) && !p->run->outer)
+	if (!sql_deferred_mark(s->deferred) && !p->run->outer &&
+	    !map_count(s->portals))
 		return NULL;
 	switch (stmt->kind) {
 	case SQL_STMT_ALTER_TABLE:

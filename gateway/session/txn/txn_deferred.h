@@ -12,7 +12,7 @@ struct sql_deferred *gw_deferred_of(struct gw_session *s);
 struct err *gw_deferred_check(
     struct gw_session *s, struct gw_portal *p, uint32_t constraint);
 /* 55006 if p's statement would alter, index, truncate or drop a table that has
- * open checks. */
+ * open checks, or that a calling statement or an open cursor uses. */
 struct err *gw_deferred_allow(struct gw_session *s, struct gw_portal *p);
 /* The same for a table that the statement drops without naming it. */
 struct err *gw_deferred_allow_drop(

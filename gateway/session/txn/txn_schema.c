@@ -196,6 +196,30 @@ gw_txn_stays_local(const struct sql_stmt *stmt)
 	}
 }
 
+bool
+gw_txn_is_exclusive(const struct sql_stmt *stmt)
+{
+	enum gw_ddl_manner manner;
+
+	switch (stmt->kind) {
+	case SQL_STMT_ALTER_TABLE:
+	case SQL_STMT_DROP:
+		manner = gw_txn_ddl_manner(stmt, false);
+		return manner == GW_DDL_EXCLUSIVE || manner == GW_DDL_PASSIVE;
+	case SQL_STMT_RENAME:
+		return stmt->u.rename.object == SQL_OBJ_TABLE ||
+		       stmt->u.rename.object == SQL_OBJ_VIEW ||
+		       stmt->u.rename.object == SQL_OBJ_COLUMN ||
+		       stmt->u.rename.object == SQL_OBJ_CONSTRAINT;
+	case SQL_STMT_CREATE_VIEW:
+	case SQL_STMT_POLICY:
+	case SQL_STMT_TRUNCATE:
+		return true;
+	default:
+		return false;
+	}
+}
+
 /* The statement may refer to columns that the block has brought to an open
  * table, so these become schema changes of the block. Open cursors need
  * nothing: the rows and definitions that they read stay until COMMIT. */

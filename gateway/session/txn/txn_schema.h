@@ -37,5 +37,8 @@ struct err *gw_txn_schema_copy(struct gw_portal *p, bool *waited);
 enum gw_ddl_manner gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone);
 /* Returns the argument of gw_pending_stay_local. */
 bool gw_txn_stays_local(const struct sql_stmt *stmt);
+/* Whether PostgreSQL takes ACCESS EXCLUSIVE on each table and view whose
+ * definition the statement changes. */
+bool gw_txn_is_exclusive(const struct sql_stmt *stmt);
 
 #endif

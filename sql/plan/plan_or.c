@@ -13,7 +13,7 @@
 /* Of ORs within ANDs within ORs. It bounds the stack. */
 #define NESTING_MAX 64u
 /* Lists multiply the arms. An OR that exceeds one request may make so many
- * ranges for each arm. */
+ * ranges for each arm, and so may an OR within an arm. */
 #define RANGES_PER_ARM 4u
 
 struct arms {
@@ -140,11 +140,12 @@ note_or(struct sql_key *k, struct sql_conj *conj, unsigned depth)
 	for (uint32_t i = 0; i < arms.n; i++) {
 		keys = arena_more(k->x->arena, keys, i, &cap, sizeof *keys);
 		keys[i] = narrowed(k, &arms.items[i]);
-		for (uint32_t j = 0; j < arms.items[i].n && may_nest(depth) &&
-				     sql_key_rank(&keys[i]) <= rank;
+		sql_key_prefix(&keys[i], &own);
+		for (uint32_t j = 0;
+		     j < arms.items[i].n && may_nest(depth) &&
+		     own <= RANGES_PER_ARM && sql_key_rank(&keys[i]) <= rank;
 		     j++)
 			note_or(&keys[i], &arms.items[i].items[j], depth + 1);
-		sql_key_prefix(&keys[i], &own);
 		ranges += own;
 		if (sql_key_rank(&keys[i]) <= rank ||
 		    (arms.n > SQL_RANGES_MAX &&

@@ -54,13 +54,22 @@ ex_index_covers(
 	       ex_projection_has(t, index, column);
 }
 
+/* ex_large_fill puts a NULL in the place of a pointer that it does not follow.
+ * Other NULLs are stored only for a column that was added with a default. */
+static bool
+may_be_in_chunks(const struct cl_row_col *col)
+{
+	struct ex_large large;
+
+	return col->tag == CL_TAG_NONE || ex_large_pointer(col, &large);
+}
+
 struct str
 ex_index_projection(
     struct arena *a, const struct cl_index *index, struct str row)
 {
 	struct cl_row_cur it;
 	struct cl_row_col col;
-	struct ex_large large;
 	struct buf b;
 
 	if (!index->covering || !cl_row_open(row, &it))
@@ -71,7 +80,7 @@ ex_index_projection(
 		if (!cl_index_projects(index, col.id))
 			continue;
 		if (b.len + col.v.len > EX_PROJECTION_MAX ||
-		    ex_large_pointer(&col, &large))
+		    may_be_in_chunks(&col))
 			return STR_NONE;
 		cl_row_col(&b, col.id, col.tag, col.v);
 	}

@@ -162,6 +162,15 @@ require_row(struct deriving *x, const struct gw_row_change *c, struct str old)
 	return gw_overlay_put_as(x->overlay, &exact);
 }
 
+/* A row without a projection says nothing about its entry, which may have got
+ * one before a value was cut into chunks, or before a default was stored. */
+static bool
+keeps_projection(const struct target *to, struct entry was, struct entry is)
+{
+	return !to->def->covering || mutate("entry_projection_kept") ||
+	       (was.projection.len && str_eq(was.projection, is.projection));
+}
+
 /* If `old` is not the version that the change requires, the commit fails. */
 static struct err *
 derive_row(struct deriving *x, const struct gw_row_change *c, struct str old)
@@ -177,8 +186,7 @@ derive_row(struct deriving *x, const struct gw_row_change *c, struct str old)
 		TRY(entry_of(x, to, c->key, c->value, &is));
 		if (!str_eq(was.key, is.key))
 			TRY(put_entry(x, to, was, false));
-		else if (str_eq(was.projection, is.projection) ||
-			 mutate("entry_projection_kept"))
+		else if (keeps_projection(to, was, is))
 			continue;
 		TRY(put_entry(x, to, is, true));
 	}

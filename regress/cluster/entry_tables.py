@@ -2,6 +2,7 @@
 """Indexes with entry tables: what their queries cost and return, and that their
 creation and removal disturb no session."""
 import contextlib
+import random
 import re
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -201,6 +202,19 @@ def included_columns_are_read_with_one_request() -> None:
     await_covered("included")
     cluster.query("create extension if not exists amcheck")
     cluster.query("select bt_index_check('included_a_c_s_idx', true)")
+
+
+@claim
+def included_values_may_be_stored_apart_from_their_rows() -> None:
+    covering("apart")
+    cluster.query("alter table apart set (toast_tuple_target = 128)")
+    query = "select c, length(s) from apart where a = 0"
+    for c, length in enumerate((1000, 4000, 1500, 3)):
+        text = random.Random(length).randbytes(length).hex()[:length]
+        cluster.query(f"update apart set s = '{text}', c = -1 where id = 1")
+        equal(cluster.query(query), [(-1, length)])
+        cluster.query(f"update apart set c = {c} where id = 1")
+        equal(cluster.query(query), [(c, length)])
 
 
 @claim

@@ -44,6 +44,19 @@ update t set s = repeat('x', 4000) where id = 16;
 select n, length(s) from five;
 update t set s = repeat('y', 20000) where id = 17;
 select n, length(s) from five;
+-- A value that does not compress leaves its row when that grows.
+create table wide (id int primary key, a int, n int, s text, b text, c text, d text);
+create index on wide (a) include (n, s);
+create index on wide (substring(a::text, '.')) include (a, s);
+insert into wide select 1, 1, 0, left(words, 2600) from noise;
+update wide set (b, c, d) = (select left(words, 2500), left(words, 2400), left(words, 2300) from noise);
+select n, length(s) from wide where a = 1;
+update wide set n = 1;
+select n, length(s) from wide where a = 1;
+select length(s) from wide where substring(a::text, '.') = '1';
+create index on wide (n) include (s);
+select length(s) from wide where n = 1;
+drop table wide;
 update t set s = 's' || id where a = 5;
 table five;
 -- The transaction's own writes.

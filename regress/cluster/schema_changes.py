@@ -70,6 +70,25 @@ def a_change_waits_for_a_reader_at_each_worker():
 
 
 @claim
+def a_change_that_waits_for_a_silent_gateway_lets_readers_pass():
+    cluster.query("create table quiet (id int primary key)")
+    idle = cluster.connect(1)
+    reader = cluster.connect().cursor()
+    reader.execute("set lock_timeout = 2000")
+    cluster.gateways[1].pause()
+    try:
+        change = Later(cluster.connect(), "alter table quiet rename id to k")
+        check(change.waits(), "the change has passed the silent gateway")
+        reader.execute("table quiet")
+        equal(reader.description[0].name, "id")
+        equal(change.end(), None)
+    finally:
+        cluster.gateways[1].resume()
+    for c in idle, reader.connection, change.c:
+        c.close()
+
+
+@claim
 def a_change_of_an_empty_table_sees_the_rows_that_it_has_waited_for():
     for change, outcome in (("add primary key (v)", "23505"),
                             ("add unique (v)", "23505"),

@@ -55,7 +55,7 @@ def judge(trial, ours, theirs):
 
 def is_scan(trial, work):
     return work.answer == TIMED_OUT or (
-        trial.growth < 10 and work.rows >= tables.SIZES["large"])
+        trial.growth < 10 and work.rows >= tables.SIZES["large"] / 2)
 
 
 def outcomes(batch, skaidb, postgres):

@@ -59,11 +59,12 @@ def is_scan(trial, work):
 
 
 def outcomes(batch, skaidb, postgres):
-    """Yields each trial that PostgreSQL answers without a scan, with its name and both
-    servers' work. A size that cannot change the verdict does not run, and the other
-    takes its place."""
+    """Yields each trial with its name and both servers' work, except for seeds that
+    PostgreSQL answers by a scan. A size that cannot change the verdict does not run,
+    and the other takes its place."""
     theirs = postgres.measure(t.large for _, t in batch)
-    batch = [(name, t) for name, t in batch if not is_scan(t, theirs[t.large])]
+    batch = [(name, t) for name, t in batch
+             if not (name.startswith("seed") and is_scan(t, theirs[t.large]))]
     ours = skaidb.measure(t.small for _, t in batch)
     ours |= skaidb.measure(
         t.large for _, t in batch

@@ -85,12 +85,12 @@ enum gw_intent {
 	/* Only in a lasting gate, and stops no session. The first write after a
 	 * locking clause then asks a node. */
 	GW_TO_WRITE_LOCKED = 2048,
-	/* Only a strict reader has the last three: one above compatibility
-	 * level 11 that has no snapshot yet. It does not pass at a timeout.
-	 * Gates have them from CL_FEATURE_LOCK_RULES on, also while the owner
-	 * is idle. */
+	/* Only a strict reader has the last three, which is one above
+	 * compatibility level 11. Gates have them from CL_FEATURE_LOCK_RULES
+	 * on, also while the owner is idle. */
 	GW_TO_READ_LAZILY_STRICTLY = 4096,
 	GW_TO_READ_DEFINITION = 8192, /* it locks rows, or may write later */
+	/* It has no snapshot yet, and does not pass at a timeout. */
 	GW_TO_READ_STRICTLY = 16384
 };
 

@@ -704,6 +704,16 @@ is_newcomer(struct gw_uses *u, uint32_t oid)
 	return is_unused(use_of(u, oid));
 }
 
+/* A reader that has a snapshot waits only while the table keeps its name and
+ * its rows. Otherwise it would lose them by waiting. */
+static bool
+costs_snapshot(unsigned wanted, unsigned to)
+{
+	return to & GW_TO_READ_DEFINITION && !(to & GW_TO_READ_STRICTLY) &&
+	       wanted & (GW_TO_READ_THEN_WRITE | GW_OWNER_IS_IDLE |
+			    GW_TO_READ_LAZILY_STRICTLY | GW_TO_READ_STRICTLY);
+}
+
 /* A session passes a gate whose owner is waiting for it. */
 static bool
 stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
@@ -721,6 +731,7 @@ stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
 		use_of(u, oid)->passed_idle = true;
 	if (g->lasting)
 		return wanted & to && !u->passes_lasting &&
+		       !costs_snapshot(wanted, to) &&
 		       (to == GW_TO_INSERT_UNLOCKED || is_newcomer(u, oid));
 	if (to & GW_TO_WRITE && !(to & GW_TO_LOCK_ROWS && spares_locks(wanted)))
 		uses |= GW_IS_WRITING;

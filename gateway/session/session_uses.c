@@ -103,10 +103,11 @@ intent_of_statement(const struct gw_session *s, const struct gw_statement *st,
 	/* REFRESH cannot restart either, once it holds its view. */
 	if (st->stmt->kind == SQL_STMT_REFRESH)
 		to |= GW_TO_OPEN_CURSOR;
-	if (s->snapshot || (q && q->as_of) || (p && gw_nested_reads_as(s, p)) ||
+	if ((s->snapshot && s->snapshot->past) || (q && q->as_of) ||
+	    (p && gw_nested_reads_as(s, p)) ||
 	    (d->compat_level && d->compat_level < CL_FEATURE_TABLE_USERS))
 		return to;
-	if (strict)
+	if (strict && !s->snapshot)
 		to |= GW_TO_READ_STRICTLY |
 		      (s->nesting.routine ? GW_TO_READ_IN_BLOCK : 0);
 	if (strict && !d->read_only && (may_write || (q && q->locks)))

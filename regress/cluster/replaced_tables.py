@@ -137,8 +137,7 @@ def a_first_query_waits_for_a_migration_so_that_its_block_can_write():
              ("truncate leaf2; insert into tree values (2, 0)", "tree", [(0,), (0,)]))):
         owner, user = fresh(), Session(begin)
         owner.cur.execute("begin;" + change)
-        for passes in ("select", "set transaction read only",
-                       "set local skaidb.compatibility_level = 11"):
+        for passes in "select", "set local skaidb.compatibility_level = 11":
             equal(Session(begin + passes).run(f"select v from {table}; commit"), None)
         done = user.blocked(f"select v from {table}", owner)
         equal((owner.run("commit"), done.result(),

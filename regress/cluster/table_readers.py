@@ -16,6 +16,7 @@ SCHEMA = """
     create function keep() returns trigger language plpgsql as 'begin return new; end';
     create trigger keep before update on t for each row execute function keep()"""
 SET_11 = "set skaidb.compatibility_level = 11;"
+SNAPSHOT = "begin isolation level repeatable read; select;"
 # The relation that a reader names, and a change for which PostgreSQL excludes it.
 EXCLUSIVE = (
     ("t", "alter table t add w int"),
@@ -60,14 +61,27 @@ def a_change_waits_for_a_routine_but_not_for_a_query():
 
 @claim
 def commit_waits_for_a_block_that_has_passed():
-    for begin in ("begin read only;", SET_11 + "begin;",
-                  "begin isolation level repeatable read; table log;"):
+    for begin, default in (("begin read only;", "1"), (SET_11 + "begin;", "1"),
+                           (SNAPSHOT, "random()")):
         owner = fresh()
-        owner.cur.execute("begin; alter table t add w int")
+        owner.cur.execute("begin; alter table t add w int default " + default)
         user = Session(begin + "table t")
         committed = owner.blocked("commit", by=user)
         equal((user.run("table t"), user.run("commit"), committed.result()),
               ([(1, 0)], None, None), begin)
+
+
+@claim
+def a_snapshot_waits_for_a_change_as_long_as_it_keeps_its_rows():
+    owner, user = fresh(), Session(SNAPSHOT)
+    owner.cur.execute("begin; alter table t add w int default 5")
+    read = user.blocked("table t", by=owner)
+    equal((owner.run("commit"), read.result(), user.run("delete from t; rollback")),
+          (None, [(1, 0, 5)], None))
+    owner.cur.execute("begin; alter table t drop w")
+    read = Session(SNAPSHOT).blocked("table t; commit", by=owner)
+    equal((owner.run("alter table t alter v type bigint"), read.result(),
+           owner.run("commit")), (None, None, None))
 
 
 @claim

@@ -167,13 +167,20 @@ lock_alone(const struct gw_lock_request *r)
 	return e;
 }
 
+/* Only their workers know the readers, so ACCESS EXCLUSIVE needs all answers.
+ */
 static struct err *
 refuse_beside(const struct gw_lock_request *r, enum gw_party party)
 {
 	struct gw_user_wait w = users_of(r, party);
+	bool any;
 
 	w.counts_searches = gw_has_level(r->stmt, CL_FEATURE_LOCKING_CLAUSES);
-	if (!gw_users_any(&w) || mutate("nowait_ignores_users"))
+	if (r->mode == CL_ACCESS_EXCLUSIVE && w.n)
+		TRY(gw_users_ask_all(&w, &any));
+	else
+		any = gw_users_any(&w);
+	if (!any || mutate("nowait_ignores_users"))
 		return NULL;
 	return ERR(r->arena, ERRCODE_LOCK_NOT_AVAILABLE,
 	    "could not obtain lock on relation \"%.*s\"",

@@ -136,6 +136,17 @@ def a_change_of_a_partition_passes_a_locking_query_that_has_pruned_it():
            holder.run("commit"), locked.result()), (None, None, [(1,)]))
 
 
+@claim
+def nowait_finds_a_reader_although_another_gateway_is_silent():
+    owner = fresh()
+    Session("begin; table t", gateway=0)
+    cluster.gateways[1].pause()
+    try:
+        equal(owner.run("begin; lock t nowait"), "55P03")
+    finally:
+        cluster.gateways[1].resume()
+
+
 cluster = Cluster(nodes=1, gateways=2)
 sessions = Sessions(cluster)
 Session = sessions.open

@@ -9,8 +9,9 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/lock/rules.h"
 #include "gateway/lock/uses.h"
-#include "gateway/schema/users.h"
+#include "gateway/relay/relay.h"
 #include "gateway/worker/latency.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/view.h"
@@ -434,6 +435,26 @@ not_obtained(const struct locking *k)
 	    "could not obtain lock on relation \"%.*s\"", STR_FMT(k->name));
 }
 
+static bool
+has_open_writers(const struct locking *k)
+{
+	struct gw_stmt *s = k->stmt;
+	struct cl_relation_uses table = {
+	    k->oid, (uint16_t)gw_rule_bits(gw_rule_of_lock(k->mode), GW_WRITERS,
+			gw_level(s->worker))};
+	const struct cl_users_get m = {.pid = cl_session_pid(s->ops->session),
+	    .relations = &table,
+	    .n_relations = 1};
+	const struct cl_relay_sent *sent =
+	    gw_relay_send(s->worker->relay, k->arena,
+		&(struct gw_letter){.kind = CL_MSG_USERS_GET,
+		    .msg = &m,
+		    .deadline_us = now_us(s) + CL_CATALOG_LEASE_US});
+
+	gw_stmt_progress(s);
+	return sent && sent->n_answers;
+}
+
 /* Writes in flight can outlast their transaction, and must then not fail
  * NOWAIT. They are awaited as long as the row locks of a slow node would be. */
 static struct err *
@@ -442,16 +463,8 @@ await_ended_writes(const struct locking *k, struct step *st)
 	uint64_t until_us = now_us(k->stmt) + CL_ROWS_LEASE_US;
 
 	while (st->n && st->in_flight == st->n && now_us(k->stmt) < until_us &&
-	       !mutate("nowait_meets_ended_writes")) {
-		struct gw_user_wait writers = {
-		    .stmt = k->stmt, .arena = k->arena};
-
-		gw_users_add(
-		    &writers, k->oid, gw_rule_of_lock(k->mode), GW_WRITERS);
-		if (gw_users_any(&writers))
-			break;
+	       !mutate("nowait_meets_ended_writes") && !has_open_writers(k))
 		TRY(step_run(st));
-	}
 	return NULL;
 }
 

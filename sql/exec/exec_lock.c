@@ -18,6 +18,7 @@
 #include "sql/exec/nested.h"
 #include "sql/exec/spill/sorter.h"
 #include "sql/exec/spill/store.h"
+#include "sql/plan/lock_input.h"
 #include "sql/plan/subquery.h"
 
 /* A table whose rows are locked. */

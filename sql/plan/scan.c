@@ -7,17 +7,16 @@
 #include "expr/record/layout.h"
 #include "expr/record/stored.h"
 #include "sql/bind/match.h"
-#include "sql/exec/modify/recheck.h"
 #include "sql/plan/append.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/fallible.h"
 #include "sql/plan/gist_failure.h"
+#include "sql/plan/lock_input.h"
 #include "sql/plan/long_overlap.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/plan_tid.h"
 #include "sql/plan/plan_vector.h"
 #include "sql/plan/pushdown.h"
-#include "sql/plan/session_use.h"
 #include "sql/plan/time_zone.h"
 #include "sql/rewrite/replace.h"
 
@@ -226,30 +225,6 @@ sql_points_to_ranges(struct arena *a, struct sql_reach *r)
 	r->n_places = r->n_ranges = r->n_keys;
 }
 
-static bool
-waits_for_rows(const struct sql_exec *x, const struct sql_query *q)
-{
-	const struct sql_change *ch = x->plan->change;
-
-	for (uint32_t i = 0; q->n_locked && i < q->n_rels; i++)
-		if (q->rels[i]->lock && q->rels[i]->lock_wait == SQL_ROW_WAIT)
-			return true;
-	return ch && ch->query == q && ch->kind != SQL_STMT_INSERT;
-}
-
-/* Whether q's rows cannot be sorted before they are locked. If they arrived as
- * the shards answer, two runs of one statement could deadlock. */
-static bool
-locks_in_scan_order(struct sql_exec *x, const struct sql_query *q)
-{
-	if (q->n_sort)
-		return false;
-	if (sql_locks_in_steps(x->plan, q))
-		return sql_input_varies(x->plan, q);
-	return x->src && x->src->locks_rows && waits_for_rows(x, q) &&
-	       (x->plan->triggers_run_sql || !sql_may_sort_for_locks(x, q));
-}
-
 static struct err *
 plan_scan(struct sql_scan_spec *s, const struct sql_query *q,
     struct sql_conjs *conjs, bool by_ranges)
@@ -292,7 +267,7 @@ plan_scan(struct sql_scan_spec *s, const struct sql_query *q,
 	s->req.terms = s->access.terms;
 	s->req.places = s->access.places;
 	s->req.n_places = s->access.n_places;
-	if (locks_in_scan_order(x, q))
+	if (sql_locks_in_scan_order(x, q))
 		s->req.ordered = !s->access.n_candidates && !s->access.inverted;
 	set_filters(s, mine, n);
 	return NULL;

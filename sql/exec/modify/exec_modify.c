@@ -24,6 +24,7 @@
 #include "sql/exec/partition/route.h"
 #include "sql/exec/spill/sorter.h"
 #include "sql/exec/spill/store.h"
+#include "sql/plan/lock_input.h"
 #include "sql/plan/scan.h"
 #include "sql/trigger/fire.h"
 

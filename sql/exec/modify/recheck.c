@@ -19,17 +19,6 @@ sql_given_order(struct sql_exec *x, struct arena *a)
 							  : SQL_IN_GIVEN_ORDER;
 }
 
-/* A program may rely on the order of a subquery, of VALUES or of a function. */
-bool
-sql_may_sort_for_locks(struct sql_exec *x, const struct sql_query *q)
-{
-	for (uint32_t i = 0; i < q->n_rels; i++)
-		if (q->rels[i]->kind != SQL_REL_TABLE)
-			return false;
-	return !q->n_sort && !x->plan->calls_routines && !x->src->stepwise &&
-	       !x->src->bit_by_bit;
-}
-
 /* The rows whose newest version is not known yet. */
 struct pending {
 	struct sql_exec *x;

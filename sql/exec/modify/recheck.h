@@ -9,10 +9,6 @@
  * 0.5.0 may rely on statements in different orders not to deadlock. */
 enum sql_lock_order sql_given_order(struct sql_exec *x, struct arena *a);
 
-/* Whether q's rows arrive as the shards answer, and the statement cannot notice
- * that it reads them all before it locks one. */
-bool sql_may_sort_for_locks(struct sql_exec *x, const struct sql_query *q);
-
 struct sql_recheck {
 	struct str key; /* in: where the row was read; out: where it is now */
 	cl_stamp stamp; /* in: of the version that was read; 0: unknown */

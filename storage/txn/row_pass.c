@@ -7,6 +7,9 @@
 #include "storage/txn/tablelocks.h"
 #include "storage/txn/watch.h"
 
+/* How long CL_PRESENT_UNLOCKED waits for a lock before it passes. */
+#define SEARCH_US 20000u
+
 /* Whether the proposal's CL_WRITE_LOCKs are those of an index backfill, which
  * checks row versions. The locks on parent keys that are being removed come
  * without such preconditions. */
@@ -42,15 +45,23 @@ st_cond_shares_row(const struct cl_cond *c)
 	return c->kind == CL_COND_PRESENT && c->arg != CL_PRESENT_UNLOCKED;
 }
 
-/* The rows that it writes, and the parents of such. */
+static bool
+is_unlocked(const struct cl_cond *c)
+{
+	return c->kind == CL_COND_PRESENT && !st_cond_shares_row(c);
+}
+
+/* The rows that it writes, and the parents of such; with `all`, also those of
+ * CL_PRESENT_UNLOCKED. */
 static uint32_t
-wants_of(const struct cl_propose *m, struct st_lock_want *wants)
+wants_of(const struct cl_propose *m, bool all, struct st_lock_want *wants)
 {
 	bool backfill = checks_versions(m);
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < m->n_conds; i++)
-		if (st_cond_shares_row(&m->conds[i])) {
+		if (st_cond_shares_row(&m->conds[i]) ||
+		    (all && is_unlocked(&m->conds[i]))) {
 			wants[n].lock = CL_ROW_KEY_SHARE;
 			wants[n++].key = m->conds[i].key;
 		} else if (m->conds[i].kind == CL_COND_UNSHARED) {
@@ -111,15 +122,11 @@ passed_ev(struct st_lock_req *req)
 
 static bool
 pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
-    const struct cl_propose *m, uint64_t deadline_us)
+    const struct cl_propose *m, bool all, uint64_t deadline_us)
 {
-	struct st_lock_want *wants;
-
-	if (!st_rowlocks_count(n) && !n->rowlocks->n_barriers)
-		return true;
-	wants =
+	struct st_lock_want *wants =
 	    NEW_N(a, struct st_lock_want, (size_t)m->n_conds + m->n_writes + 1);
-	st_lock_req_init(&p->req, wants, wants_of(m, wants));
+	st_lock_req_init(&p->req, wants, wants_of(m, all, wants));
 	cond_init(&p->granted, n->world);
 	p->req.by = &p->by;
 	p->req.granted = passed_ev;
@@ -137,11 +144,30 @@ pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
 	return false;
 }
 
+/* The holder of a parent may be searching for its children. If it misses one
+ * that moves meanwhile, its commit fails. So a move lets a short search end. */
+static bool
+pass_after_searches(struct st_node *n, struct arena *a, struct st_row_pass *p,
+    const struct cl_propose *m, uint64_t deadline_us)
+{
+	uint64_t until_us = world_mono_us(n->world) + SEARCH_US;
+	uint32_t i = 0;
+
+	while (i < m->n_conds && !is_unlocked(&m->conds[i]))
+		i++;
+	if (i < m->n_conds && until_us < deadline_us &&
+	    pass(n, a, p, m, true, until_us))
+		return true;
+	p->held = STR_NONE;
+	return pass(n, a, p, m, false, deadline_us);
+}
+
 bool
 st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
     const struct cl_propose *m, uint64_t deadline_us)
 {
-	if (!pass(n, a, p, m, deadline_us))
+	if ((st_rowlocks_count(n) || n->rowlocks->n_barriers) &&
+	    !pass_after_searches(n, a, p, m, deadline_us))
 		return false;
 	st_watch_mark(n, a, m);
 	st_settle_for_write(n, m);

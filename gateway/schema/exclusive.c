@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "gateway/schema/affected.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
@@ -66,6 +67,37 @@ exclude_table(struct search *x, uint32_t id)
 		exclude(x, cl_table_oid(t), GW_RULE_ALTERS);
 }
 
+/* The query of a materialized view follows the changes of its tables. */
+static bool
+redefines_table(const struct search *x, const struct cl_table *was)
+{
+	const struct gw_change *ch = x->change;
+
+	if (was->id == ch->rewritten || !cl_catalog_table(x->outcome, was->id))
+		return true;
+	return !was->query &&
+	       !sql_table_is_unchanged(ch->own, ch->base, x->outcome, was->id);
+}
+
+static bool
+is_same_text(const struct cl_stored_sql *a, const struct cl_stored_sql *b)
+{
+	return a && b ? str_eq(a->text, b->text) && a->now_us == b->now_us
+		      : a == b;
+}
+
+/* A policy also follows the tables in its subqueries. */
+static bool
+redefines_policy(const struct cl_policy *was, const struct cl_policy *is)
+{
+	for (uint32_t i = 0; i < is->n_roles; i++)
+		if (!cl_ids_have(was->roles, was->n_roles, is->roles[i]))
+			return true;
+	return was->n_roles != is->n_roles ||
+	       !is_same_text(was->visible, is->visible) ||
+	       !is_same_text(was->check, is->check);
+}
+
 /* The readers of a parent meet the gate of an inheritance child when they reach
  * it. A partition also changes its parent, unless it has left that already. */
 static void
@@ -83,9 +115,7 @@ add_table(
 	if (leaves)
 		exclude(x, cl_table_oid(was), GW_RULE_LOSES_CHILD);
 	else if (ch->stmt->pending->manner == GW_DDL_EXCLUSIVE && !c->passive &&
-		 (was->id == ch->rewritten ||
-		     !sql_table_is_unchanged(
-			 ch->own, ch->base, x->outcome, was->id)))
+		 redefines_table(x, was))
 		exclude_table(x, was->id);
 }
 
@@ -96,7 +126,9 @@ add_claim(struct search *x, const struct gw_claim *c)
 	const struct cl_object *was =
 	    cl_find(x->change->base, is->kind, is->id);
 
-	if (is->kind == CL_POLICY)
+	if (is->kind == CL_POLICY &&
+	    (!was || is->deleted ||
+		redefines_policy(&was->u.policy, &is->u.policy)))
 		exclude(x, (was ? was : is)->u.policy.table, GW_RULE_ALTERS);
 	else if (!was || was->unnamed)
 		return;

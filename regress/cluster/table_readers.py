@@ -13,6 +13,8 @@ SCHEMA = """
     create table leaf1 partition of tree for values in (1);
     create table leaf2 partition of tree for values in (2);
     insert into tree values (1), (2);
+    create materialized view kept as select id from t; create table guarded (id int);
+    create policy p on guarded using (id in (select id from t));
     create function keep() returns trigger language plpgsql as 'begin return new; end';
     create trigger keep before update on t for each row execute function keep()"""
 SET_11 = "set skaidb.compatibility_level = 11;"
@@ -25,6 +27,7 @@ EXCLUSIVE = (
     ("t", "alter table t enable row level security"),
     ("t", "create policy p on t using (true)"),
     ("t", "drop trigger keep on t"),
+    ("guarded", "alter policy p on guarded using (true)"),
     ("seen", "create or replace view seen as select id, v from t"),
     ("tree", "alter table leaf1 alter k set default 1"),
     ("tree", "drop table leaf1"),
@@ -57,6 +60,15 @@ def a_change_waits_for_a_routine_but_not_for_a_query():
     changed = owner.blocked("alter table t add x int", by=user)
     pause.run("select pg_advisory_unlock(1)")
     equal((query.result(), routine.result(), changed.result()), ([("",)], None, None))
+
+
+@claim
+def a_change_passes_the_readers_of_the_objects_that_refer_to_its_table():
+    for change in "truncate t", "alter table t alter v type text, add w serial":
+        owner, user = fresh(), Session("begin; table kept; table guarded")
+        owner.cur.execute("begin; drop view seen;" + change)
+        equal((user.run("commit; begin; table kept; table guarded"),
+               owner.run("commit")), ([], None))
 
 
 @claim

@@ -554,8 +554,7 @@ struct cl_index {
 	/* Only the order of its keys depends on `term_libraries`. */
 	bool portable_values;
 	bool precedes_pkey; /* unique, and older than its table's primary key */
-	/* Its entries have the columns of INCLUDE (expr/index_cover.h). */
-	bool covering;
+	bool covering;      /* its entries have the columns of INCLUDE */
 };
 
 enum cl_entries_state {          /* numbers are on disk */

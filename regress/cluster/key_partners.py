@@ -269,6 +269,16 @@ def a_second_update_locks_the_parent_only_above_level_11():
 
 
 @claim
+def a_new_key_of_a_child_locks_the_parent_only_at_level_11():
+    for level, rows in ("11", [(2,)]), ("current", [(1,), (2,)]):
+        other = fresh()
+        Session(f"set skaidb.compatibility_level = '{level}'; begin; "
+                "update child set id = 5")
+        equal(other.run("select id from other order by id for update skip locked"),
+              rows, level)
+
+
+@claim
 def a_new_key_of_a_child_needs_a_parent_that_its_transaction_has_left():
     owner = fresh()
     owner.cur.execute("alter table child drop constraint fk, add foreign key (other) "

@@ -22,7 +22,7 @@ select is_index_only('table five'), is_index_only('select n from t where u = ''u
   is_index_only('select n, a from t where n < 4 and id < 100'),
   is_index_only('select s from t where substring(s, ''[0-9]+'') = ''7'''),
   is_index_only('select other from t where a = 5');
-table five;
+table five order by s;
 select n, a from t where n < 4 and id < 100 order by n;
 select sum(n), max(s) from t where a < 300 and s like '%1';
 select a, s from t where a > 10 and n > 51 order by a desc, s limit 2;
@@ -30,20 +30,20 @@ select a, s from t where a > 10 and n > 51 order by a desc, s limit 2;
 update t set n = 22.5000 where id = 15;
 update t set z = '10:00+02' where id = 16;
 update t set s = null where id = 17;
-table five;
+table five order by s;
 select n from t where u = 'u15';
 insert into t (id, n) values (15, null) on conflict (id) do update set n = excluded.n;
 update t set s = upper(s) where a = 5;
-table five;
+table five order by s;
 select s, n from t where substring(s, '[0-9]+') in ('15', '16') order by s;
 -- Values that are stored apart from their row: another column, and an included one.
 create table noise as select string_agg(md5(g::text), '') as words from generate_series(1, 900) g;
 update t set other = words from noise where id = 15;
 update t set n = 1 where id = 15;
 update t set s = repeat('x', 4000) where id = 16;
-select n, length(s) from five;
+select n, length(s) from five order by s;
 update t set s = repeat('y', 20000) where id = 17;
-select n, length(s) from five;
+select n, length(s) from five order by s;
 -- A value that does not compress leaves its row when that grows.
 create table wide (id int primary key, a int, n int, s text, b text, c text, d text);
 create index on wide (a) include (n, s);
@@ -58,18 +58,18 @@ create index on wide (n) include (s);
 select length(s) from wide where n = 1;
 drop table wide;
 update t set s = 's' || id where a = 5;
-table five;
+table five order by s;
 -- The transaction's own writes.
 begin;
 update t set n = -1 where id = 15;
 savepoint p;
 update t set a = 5, s = 'moved' where id = 900;
 delete from t where id = 16;
-table five;
+table five order by s;
 rollback to p;
-table five;
+table five order by s;
 commit;
-table five;
+table five order by s;
 -- A default that older rows do not store, and a type that they do not have.
 alter table t add d int default 7, add v varchar(3) default 'abc';
 create index t_d on t (a desc) include (d, v);

@@ -325,7 +325,8 @@ enum need { NEEDS_NOTHING, NEEDS_KEPT_PARENT, NEEDS_LOCKED_PARENT };
 
 /* A search for children can miss one that changes its primary key, so its
  * commit has to meet the parent's removal. Only a parent that is found by a
- * collation also relies on the lock (sql_children_unequal). */
+ * collation also relies on the lock (sql_children_unequal). Older programs keep
+ * the lock, because without it that removal can fail with 40001. */
 static enum need
 need_of(const struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
     const struct sql_edit *e)
@@ -340,7 +341,8 @@ need_of(const struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
 			   : NEEDS_NOTHING;
 	cluster = cl_catalog_cluster(x->env->catalog);
 	return e->rewrites || k->equality || k->loose || !cluster ||
-		       cluster->level < CL_FEATURE_KEPT_PARENTS
+		       cluster->level < CL_FEATURE_KEPT_PARENTS ||
+		       sql_written_for(a, x->env, SQL_RELEASE_11)
 		   ? NEEDS_LOCKED_PARENT
 		   : NEEDS_KEPT_PARENT;
 }

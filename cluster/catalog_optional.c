@@ -421,9 +421,9 @@ list_tags(void)
 	for (unsigned kind = CL_COUNTER; kind <= CL_KIND_MAX; kind++) {
 		struct tags *t = &tags_by_kind[kind];
 
-		for (uint16_t tag = 1; tag < N_TAGS; tag++)
+		for (size_t tag = 1; tag < N_TAGS; tag++)
 			if (may_hold(kind, fields[tag].holder))
-				t->list[t->n++] = tag;
+				t->list[t->n++] = (uint16_t)tag;
 	}
 }
 

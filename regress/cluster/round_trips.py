@@ -175,8 +175,12 @@ def a_change_of_a_new_table_is_one_entry():
 def a_change_without_users_sends_no_letter_to_find_them():
     """Five requests lock and unlock, and two change the catalog. Letters close a
     gate, open it and announce the commit. Both workers poll for the two changes,
-    and only the other one for the three letters."""
-    costs(17, 2, "begin", "alter table e{n} alter v set default 1", "commit",
+    and only the other one for the three letters. An exclusive change also keeps a
+    gate for new blocks, and closes another one at COMMIT."""
+    costs(17, 2, "begin", "create trigger k before update on e{n} for each row"
+          " execute function suppress_redundant_updates_trigger()", "commit",
+          setup=EMPTY, or_fewer=True)
+    costs(22, 2, "begin", "alter table e{n} alter v set default 1", "commit",
           setup=EMPTY, or_fewer=True)
 
 

@@ -337,17 +337,19 @@ joins(struct taking *t, const struct sql_gone *g)
 }
 
 /* The first of a round, and the next ones of its foreign key. These pass those
- * of others; but two foreign keys of one child see each other's work. The keys
- * of an exchange pass everything. */
+ * of others, unless two foreign keys of one child would see each other's work.
+ * The keys of an exchange pass everything. */
 static void
-take_alike(struct sql_family *f, struct arena *a, struct sql_alike *out)
+take_alike(struct sql_exec *x, struct arena *a, struct sql_alike *out)
 {
+	struct sql_family *f = x->family;
 	struct sql_gone_list *l = &f->rounds[f->round];
 	uint32_t exchange = l->first->exchange;
 	uint64_t position = l->first->position;
 	struct taking t = {.kept = f->arena, .all = out, .keys = map_new(a)};
 	const struct sql_tie *tie = l->first->tie;
 	struct sql_gone **at = &l->first, *passed = NULL;
+	bool passed_sibling = false;
 
 	while (*at) {
 		struct sql_gone *g = *at;
@@ -358,7 +360,13 @@ take_alike(struct sql_family *f, struct arena *a, struct sql_alike *out)
 			     : g->tie->k->child != tie->k->child) {
 			passed = g;
 			at = &g->later;
-		} else if (g->tie == tie && joins(&t, g)) {
+		} else if (g->tie != tie &&
+			   sql_action_may_pass(x, out->items, g)) {
+			passed_sibling = true;
+			passed = g;
+			at = &g->later;
+		} else if (g->tie == tie && !(passed_sibling && g->new_child) &&
+			   joins(&t, g)) {
 			*at = g->later;
 		} else {
 			return;
@@ -386,7 +394,7 @@ sql_gone_take(struct sql_exec *x, struct sql_alike *out)
 	while (f->round < f->n_rounds && !f->rounds[f->round].first)
 		f->round++;
 	if (!e && f->round < f->n_rounds)
-		take_alike(f, a, out);
+		take_alike(x, a, out);
 	arena_free(a);
 	return e;
 }

@@ -15,6 +15,17 @@ struct sql_need {
 	bool kept; /* all of them have only changed their primary keys */
 };
 
+/* What a referential action does to a child, as far as other actions care. */
+enum sql_action_effect {
+	SQL_ACTION_UNKNOWN,
+	SQL_ACTION_POSTPONES, /* it only notes a later check */
+	SQL_ACTION_READS,
+	SQL_ACTION_DELETES,
+	SQL_ACTION_SETS,   /* columns on which nothing else depends */
+	SQL_ACTION_CLEARS, /* the same, and it cannot fail */
+	SQL_ACTION_ORDERED /* anything else */
+};
+
 /* A foreign key that the statement has met, from either side. */
 struct sql_tie {
 	struct sql_foreign *k;
@@ -33,6 +44,7 @@ struct sql_tie {
 	uint32_t round;             /* the last with a key of its own */
 	struct sql_tie *next;
 	bool *assigned[2]; /* as in sql_change, ON DELETE and ON UPDATE */
+	enum sql_action_effect effects[2]; /* ON DELETE and ON UPDATE */
 };
 
 /* A key that no row of the parent has any more. */
@@ -132,6 +144,12 @@ void sql_needs_added(struct sql_exec *x, const struct cl_table *t,
 void sql_needs_place(struct sql_exec *x, const struct cl_table *t,
     const struct sql_edit *e, uint64_t position);
 uint64_t sql_need_position(const struct sql_exec *x, const struct sql_need *n);
+
+/* ---- action_order.c ---- */
+/* Whether g's action may run before that of an earlier key of another foreign
+ * key of the same child. */
+bool sql_action_may_pass(struct sql_exec *x, const struct sql_gone *g,
+    const struct sql_gone *earlier);
 
 /* ---- exec_gone.c ---- */
 /* Keys of one foreign key that are looked after together. */

@@ -226,3 +226,10 @@ gw_own_index_next(struct gw_own_index *x, struct arena *a,
 	}
 	return NULL;
 }
+
+void
+gw_own_index_end_range(struct gw_own_index *x)
+{
+	x->entry = NULL;
+	x->range++;
+}

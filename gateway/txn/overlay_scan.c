@@ -8,6 +8,7 @@
 #include "gateway/lock/uses.h"
 #include "gateway/txn/overlay_index.h"
 #include "gateway/txn/overlay_read.h"
+#include "gateway/txn/overlay_skip.h"
 #include "gateway/txn/own_candidates.h"
 #include "gateway/txn/own_rows.h"
 #include "gateway/txn/series_view.h"
@@ -50,6 +51,15 @@ struct sql_scan {
 	struct str seen_order;
 	uint64_t n_seen, safe_limit;
 	bool reopened;
+	struct gw_skip_guess *guess; /* or NULL */
+	bool
+	    doubts; /* `held` is a hidden row, after which the guess may fail */
+	/* Of a scan that wants the first rows of each range: the range of the
+	 * last row, the rows returned from it, and the request without the
+	 * ranges that have enough. */
+	uint32_t range;
+	uint64_t n_in_range;
+	struct sql_scan_req *rest;
 	struct str prefix; /* of the pinned partition, where the range may be
 			    * more */
 	uint64_t emitted;
@@ -59,8 +69,8 @@ static struct err *
 next_own(struct sql_scan *sc, struct arena *a)
 {
 	if (!sc->what->index) {
-		sc->next =
-		    gw_own_row_after(sc->view, sc->what, &sc->listed, sc->next);
+		sc->next = gw_own_row_after(sc->view,
+		    sc->rest ? sc->rest : sc->what, &sc->listed, sc->next);
 		sc->next_order = sc->next ? sc->next->key : STR_NONE;
 		return NULL;
 	}
@@ -70,13 +80,56 @@ next_own(struct sql_scan *sc, struct arena *a)
 		   : NULL;
 }
 
+/* Counts n returned rows at this position. Returns whether the scan wants only
+ * the first rows of each range, and this range has had them. */
+static bool
+fills_range(struct sql_scan *sc, struct str order, uint32_t n)
+{
+	const struct sql_scan_req *what = sc->what;
+	struct cl_skip skip = cl_skip_unpack(what->skip);
+	uint32_t range;
+
+	if (!skip.rows || skip.columns || skip.tie_columns ||
+	    mutate("own_ranges_read_whole"))
+		return false;
+	range = cl_ranges_at(what->among, what->n_among, order);
+	sc->n_in_range = n + (range == sc->range ? sc->n_in_range : 0);
+	sc->range = range;
+	return sc->n_in_range >= skip.rows;
+}
+
+/* As next_own, but passes the rest of the present range. */
+static struct err *
+next_own_range(struct sql_scan *sc, struct arena *a)
+{
+	const struct sql_scan_req *what = sc->what;
+
+	sc->next = NULL;
+	if (what->index) {
+		gw_own_index_end_range(sc->own);
+		return next_own(sc, a);
+	}
+	if (what->reverse ? !sc->range : sc->range + 1 >= what->n_among)
+		return NULL;
+	if (!sc->rest)
+		sc->rest = arena_dup(sc->arena, what, sizeof *what);
+	if (what->reverse)
+		sc->rest->end = what->among[sc->range - 1].end;
+	else
+		sc->rest->start = what->among[sc->range + 1].start;
+	return next_own(sc, a);
+}
+
 /* Each key that the overlay has may hide a row that the cluster gives. */
 static void
 limit_below(struct sql_scan *sc, size_t hidden)
 {
 	uint64_t limit = sc->what->limit;
 
-	sc->req.skip = cl_skip_widen(sc->what->skip, hidden);
+	if (sc->os->src.stmt->snapshot && !sc->what->fresh)
+		sc->guess = gw_skip_guess_new(sc->arena, sc->what, hidden);
+	sc->req.skip = sc->guess ? gw_skip_guess_field(sc->guess)
+				 : cl_skip_widen(sc->what->skip, hidden);
 	if (!limit || __builtin_add_overflow(limit, hidden, &sc->safe_limit))
 		sc->safe_limit = 0;
 	sc->req.limit = sc->safe_limit;
@@ -255,7 +308,7 @@ below_next(
 	return NULL;
 }
 
-/* The guessed limit has run out: starts again with the safe one. */
+/* A guess has failed: starts again with the safe limit, or the next skip. */
 static struct err *
 reopen(struct sql_scan *sc)
 {
@@ -265,6 +318,8 @@ reopen(struct sql_scan *sc)
 	sc->below = NULL;
 	sc->req.limit = sc->safe_limit;
 	sc->reopened = true;
+	if (sc->guess)
+		sc->req.skip = gw_skip_guess_field(sc->guess);
 	TRY(below->ops->scan_open(below, sc->arena, &sc->req, &sc->below));
 	sc->below_done = false;
 	return NULL;
@@ -303,11 +358,12 @@ below_all(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 	return NULL;
 }
 
-/* The cluster's next row that is to be seen. */
+/* The cluster's next row that is to be seen, or one that sets sc->doubts. */
 static struct err *
 untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
 	for (;;) {
+		enum gw_skip_verdict verdict = GW_SKIP_NEW;
 		const struct gw_row_change *c;
 
 		TRY(below_all(sc, a, row, more));
@@ -317,7 +373,14 @@ untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 		if (c && gw_overlay_may_hide(
 			     sc->os, &sc->what->read, SQL_ROW_FREE, c))
 			return gw_reads_changed(a);
-		if (!c && str_has_prefix(row->key, sc->prefix))
+		if (sc->guess)
+			verdict = gw_skip_guess_note(
+			    sc->guess, row->order, c != NULL);
+		sc->doubts = verdict == GW_SKIP_DOUBT;
+		if (sc->doubts)
+			return NULL;
+		if (!c && verdict == GW_SKIP_NEW &&
+		    str_has_prefix(row->key, sc->prefix))
 			break;
 	}
 	return sc->recheck ? gw_superseded_recheck(sc->os->src.stmt, a,
@@ -371,6 +434,17 @@ give_held(struct sql_scan *sc, struct arena *a, struct sql_row *row)
 	sc->has_held = false;
 }
 
+/* All own rows up to the held one have been returned, and may be enough. */
+static struct err *
+settle_doubt(struct sql_scan *sc)
+{
+	sc->has_held = sc->doubts = false;
+	if (fills_range(sc, sc->held.order, 0))
+		return NULL;
+	gw_skip_guess_widen(sc->guess, sc->held.order);
+	return reopen(sc);
+}
+
 /* By key. A change that the filter then rejects only costs its turn. */
 static struct err *
 merge_next(
@@ -393,14 +467,21 @@ merge_next(
 				    : str_cmp(sc->held.order, sc->next_order);
 		if (c && sc->has_held && sc->what->reverse)
 			r = -r;
+		if (r < 0 && sc->doubts) {
+			TRY(settle_doubt(sc));
+			continue;
+		}
 		if (r < 0) {
+			fills_range(sc, sc->held.order, 1);
 			give_held(sc, a, row);
 			return NULL;
 		}
 		TRY(gw_overlay_row_of(
 		    sc->os, a, &sc->what->read, c, row, more));
 		row->order = arena_str(a, sc->next_order);
-		TRY(next_own(sc, a));
+		TRY(*more && fills_range(sc, sc->next_order, 1)
+			? next_own_range(sc, a)
+			: next_own(sc, a));
 		if (*more)
 			return NULL;
 	}
@@ -418,7 +499,7 @@ gw_overlay_scan_next(
 	*more = false;
 	if (limit && sc->emitted >= limit)
 		return NULL;
-	if (sc->what->ordered && (sc->next || sc->has_held))
+	if (sc->what->ordered && (sc->next || sc->has_held || sc->guess))
 		e = merge_next(sc, a, row, more);
 	else
 		e = append_next(sc, a, row, more);

@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "base/mutate.h"
 #include "expr/array/array.h"
 #include "expr/extension/pg_trgm/trigram.h"
 #include "sql/exec/spill/store.h"
@@ -12,6 +13,9 @@
 #define TUPLES_TESTED_MAX 8u
 #define SETS_MAX          128u /* of one query to an inverted index */
 #define BYTES_MAX         (CL_EXPR_MAX / 4)
+/* Of the statement's memory, for each element of an array that is looked up.
+ * Its entry, constant and key take about a third of that. */
+#define ELEMENT_BYTES 1024u
 
 /* A similarity test may take a third of EX_TERM_NODES_MAX. */
 #define SIMILARITY_BATCH 3u
@@ -139,6 +143,18 @@ sql_sought_init(struct sql_sought *s, struct sql_exec *x, struct arena *a,
 	}
 }
 
+static size_t
+elements_max(const struct sql_exec *x)
+{
+	size_t memory =
+	    x->env->memory_max ? x->env->memory_max : SQL_MEMORY_DEFAULT;
+
+	return memory / ELEMENT_BYTES > SQL_POINTS_MAX / 2 &&
+		       !mutate("long_array_is_no_lookup")
+		   ? memory / ELEMENT_BYTES
+		   : SQL_POINTS_MAX / 2;
+}
+
 static struct err *
 add_to_list(struct sql_sought *s, const struct sql_join_term *t, struct val v,
     struct sql_join_table *list)
@@ -149,7 +165,7 @@ add_to_list(struct sql_sought *s, const struct sql_join_term *t, struct val v,
 	if (t->kind == SQL_TERM_EQUAL)
 		return list_add(list, &s->key, type, v, &s->bytes);
 	array = ex_array_open(v);
-	s->everything |= array.n > SQL_POINTS_MAX / 2;
+	s->everything |= array.n > elements_max(s->x);
 	while (!s->everything && ex_array_next(&array, &v))
 		TRY(list_add(list, &s->key, type, v, &s->bytes));
 	return NULL;

@@ -144,7 +144,9 @@ struct unique {
 	bool deferred; /* the child has ended; rows come from partitions */
 };
 
-/* Puts the next input row into the base row and u->row, and finds its key. */
+/* Puts the next input row into the base row and u->row, and finds its key. The
+ * key is empty for a time that is out of range (sql_distinct_side), which is
+ * left to the join's condition. */
 static struct err *
 next_input(struct unique *u, struct str *key, bool *more)
 {
@@ -155,9 +157,12 @@ next_input(struct unique *u, struct str *key, bool *more)
 	if (!u->deferred) {
 		TRY(sql_pull_side(s, &s->inner, u->node.left, more));
 		if (*more) {
-			TRY(sql_side_key(
-			    s, &s->inner, &u->node, &u->key, &null));
-			*key = buf_view(&u->key);
+			struct err *e = sql_side_key(
+			    s, &s->inner, &u->node, &u->key, &null);
+
+			if (e && !err_is(e, ERRCODE_DATETIME_FIELD_OVERFLOW))
+				return e;
+			*key = e ? STR_NONE : buf_view(&u->key);
 			sql_side_save(&s->inner, s->flat, u->row);
 			return NULL;
 		}
@@ -190,6 +195,8 @@ unique_next(struct sql_node *n, struct val **row)
 		TRY(next_input(u, &key, &more));
 		if (!more)
 			return NULL;
+		if (!key.len)
+			break;
 		TRY(sql_hasher_find(u->hasher, key, u->row, &entry, &added));
 	}
 	*row = n->plan->u.join->flat;

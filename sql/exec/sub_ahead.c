@@ -497,14 +497,18 @@ arms_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 	return sql_fold_condition(x, e);
 }
 
-/* Whether it would show if the subquery ran although no row needs it. */
+/* Whether it would show if the subquery ran although no row needs it. EXISTS,
+ * IN and ALL may stop a recursion that has no end; an array reads all of it. */
 static bool
 must_wait(const struct expr *e, void *arg)
 {
 	const struct sql_sub *sub = sql_sub_of(e);
+	unsigned harmless = SQL_READS_TABLE;
 
-	return sub &&
-	       sql_query_traits(arg, sub->query) & ~(unsigned)SQL_READS_TABLE;
+	if (sub && sub->kind == SQL_SUB_ARRAY &&
+	    !mutate("recursive_array_waits"))
+		harmless |= SQL_RECURSES;
+	return sub && sql_query_traits(arg, sub->query) & ~harmless;
 }
 
 /* A few rows may never reach an arm, so its subquery waits for them. */

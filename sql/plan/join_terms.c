@@ -10,6 +10,7 @@
 #include "sql/plan/index_tree.h"
 #include "sql/plan/path.h"
 #include "sql/plan/plan_int.h"
+#include "sql/plan/traits.h"
 #include "sql/rewrite/leakproof.h"
 
 /* ---- terms ---- */
@@ -157,7 +158,8 @@ sql_join_term(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 		   sql_is_one_of(op, "<< <<= >> >>="));
 }
 
-/* Where the clock skips, two local times can be the same instant. */
+/* Where the clock skips, two local times can be the same instant. So they are
+ * told apart as instants. */
 struct expr *
 sql_distinct_side(struct sql_exec *x, const struct sql_query *q, struct expr *e,
     uint64_t inner)
@@ -167,9 +169,12 @@ sql_distinct_side(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 	if (sql_is_hashable(e) || !sql_join_term(x, q, e, inner, &t) ||
 	    t.kind != SQL_TERM_EQUAL || mutate("two_types_are_no_key"))
 		return NULL;
-	return rank_of(t.written[SQL_INNER]->type) &&
-		       t.written[SQL_OUTER]->type != EX_TIMESTAMPTZ
-		   ? t.written[SQL_INNER]
+	if (!rank_of(t.written[SQL_INNER]->type))
+		return NULL;
+	if (t.written[SQL_OUTER]->type != EX_TIMESTAMPTZ)
+		return t.written[SQL_INNER];
+	return sql_settings_stay(x) && !mutate("local_times_lead_no_join")
+		   ? t.compared[SQL_INNER]
 		   : NULL;
 }
 
@@ -337,8 +342,8 @@ expand_in(struct arena *a, struct expr *e)
 	const struct ex_func *f;
 	struct expr **arms;
 
-	if (n > SQL_JOIN_ARMS_MAX || ex_find_op(a, STR("="), type, type, &f) ||
-	    f->args[0] != type || f->args[1] != type)
+	if (ex_find_op(a, STR("="), type, type, &f) || f->args[0] != type ||
+	    f->args[1] != type)
 		return e;
 	arms = NEW_N(a, struct expr *, n);
 	for (uint32_t i = 0; i < n; i++) {
@@ -364,7 +369,8 @@ read_disjunction(const struct reading *r, struct expr *e,
 	    : e->node == EX_IN         ? expand_in(a, e)
 				       : e;
 	all = sql_operands_of(a, e, EX_OR);
-	if (e->node != EX_OR || all.n > SQL_JOIN_ARMS_MAX)
+	if (e->node != EX_OR ||
+	    (all.n > 16 && mutate("many_arms_are_no_lookup")))
 		return false;
 	arms = NEW_N(a, struct sql_join_arm, all.n);
 	for (uint32_t i = 0; i < all.n; i++) {

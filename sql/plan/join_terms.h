@@ -9,7 +9,6 @@
 
 #include "sql/plan/condition.h"
 
-#define SQL_JOIN_ARMS_MAX 16u
 /* The partners of a batch of SQL_TERM_SEARCH are tested with all its rows. */
 #define SQL_SEARCH_BATCH 16u
 
@@ -89,8 +88,9 @@ bool sql_arms_need_index(const struct sql_join_arms *arms);
  * would ask for all rows. */
 struct expr *sql_arms_sample(
     struct sql_exec *x, const struct sql_join_arms *arms);
-/* Returns the inner side of an equality of two types, if no outer value equals
- * two of its distinct values; else NULL. */
+/* Returns the inner side of an equality of two types, in a form of which no
+ * outer value equals two distinct values; else NULL. That may be a conversion,
+ * which fails with 22008 for a value that equals no outer one. */
 struct expr *sql_distinct_side(struct sql_exec *x, const struct sql_query *q,
     struct expr *e, uint64_t inner);
 

@@ -12,6 +12,7 @@
 #include "sql/plan/fallible.h"
 #include "sql/plan/gist_failure.h"
 #include "sql/plan/lock_input.h"
+#include "sql/plan/long_or.h"
 #include "sql/plan/long_overlap.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/plan_tid.h"
@@ -162,6 +163,16 @@ needs_conversion(const struct sql_scan_spec *s, const struct expr *local)
 	    local, s->req.table, s->req.columns, s->req.n_columns);
 }
 
+/* The values of an open table's column have no common order. */
+static struct expr *
+with_or_trees(const struct sql_scan_spec *s, struct expr *e, bool travels)
+{
+	struct expr *trees =
+	    s->rel->table->open ? e : sql_with_or_trees(s->node.x, e);
+
+	return trees == e || !travels || ex_can_travel(trees) ? trees : e;
+}
+
 /* The conditions that the access leaves over: the source tests those that can
  * travel, unless it is asked for single keys. */
 static void
@@ -204,8 +215,9 @@ set_filters(struct sql_scan_spec *s, struct sql_conj *mine, uint32_t n)
 		memcpy(keep, all, n_all * sizeof *all);
 		n_keep = n_all;
 	}
-	s->req.filter = sql_with_overlap_lists(x, filter);
-	s->residual = sql_join_and(x, keep, n_keep);
+	s->req.filter =
+	    sql_with_overlap_lists(x, with_or_trees(s, filter, true));
+	s->residual = with_or_trees(s, sql_join_and(x, keep, n_keep), false);
 	if (s->access.points && s->access.key && sql_key_is_tid(s->access.key))
 		set_tid_shortcut(s, keep, n_keep);
 	s->filter = sql_join_and(x, all, n_all);

@@ -35,6 +35,11 @@ class Table:
                         for _ in range(r.randint(1, 3) if before else 0)]
         if len(before) == 1:  # see onto_each_other
             self.foreign[0] = self.refer(before[0], before[0].keys[0])
+        # Two keys on columns of their own, whose actions commute.
+        self.apart = len(before) > 1 and r.random() < .3
+        if self.apart:
+            self.keys = [["a"]]
+            self.foreign = [Foreign([c], before[0], before[0].keys[0]) for c in "bc"]
         self.rows = []
         for _ in range(200):
             row = {c: r.choice(VALUES) for c in COLUMNS}
@@ -56,7 +61,8 @@ class Table:
     def make(self, actions):
         # What different actions make of one row depends on which parent is first.
         if len(self.foreign) > 1:
-            actions = ("cascade",)
+            nulls = self.apart and "set null" in actions
+            actions = ("cascade", "set null") if nulls else ("cascade",)
         parts = [f"{c} int default {self.r.choice(VALUES)}" for c in COLUMNS]
         parts += [f"{kind} ({', '.join(key)})"
                   for kind, key in zip(("primary key", "unique"), self.keys)]

@@ -118,10 +118,22 @@ class Expressions:
         if luck < 0.67:
             prefixes = ["a1", STEMS[1], STEMS[2] + "_"]
             return f"({self.column('text')} like '{r.choice(prefixes)}%')"
+        if luck < 0.71:
+            return self.long_or(column, kind)
         if luck < 0.77:
             return (f"({column} = {constant(r, kind)}"
                     f" or {self.column('int')} = {constant(r, 'int')})")
         return f"({column} {operator} {self.value(kind, max(0, depth - 1))})"
+
+    def long_or(self, column, kind):
+        """Has enough arms to become a search tree."""
+        r, other = self.r, self.column("int")
+        forms = ["{c} = {a} and {o} > {n}", "{a} = {c} and {o} <> {n}",
+                 "{c} > {a} and {b} >= {c} and {o} < {n}", "{o} = {n} and {c} <> {a}"]
+        return "(%s)" % " or ".join(
+            r.choice(forms).format(c=column, o=other, a=constant(r, kind),
+                                   b=constant(r, kind), n=constant(r, "int"))
+            for _ in range(r.randint(33, 60)))
 
     def condition(self):
         parts = [self.subquery("bool", self.columns)

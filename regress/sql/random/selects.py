@@ -105,6 +105,8 @@ class Selects:
         keys = [c for c in right.columns if c.sql.endswith((".id", ".c0", ".ref"))]
         mine = [c for c in left.columns if c.type == "int"]
         on = f"{r.choice(keys).sql} = {r.choice(mine).sql}"
+        if kind != "full join" and r.random() < 0.05:
+            on = "(%s)" % " or ".join(f"{on} + {i % 2}" for i in range(17))
         tenants = [[c.sql for c in side.columns if c.sql.endswith(".tenant")]
                    for side in (left, right)]
         if all(tenants):

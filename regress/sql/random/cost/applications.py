@@ -117,6 +117,8 @@ CHANGES = {
 BULK = {
     "cascade": "delete from author where id < {n} / 4",
     "cascade update": "update author set id = -id - 1 where id < {n} / 4",
+    "childless parents": """insert into author select generate_series(-{n}, -1);
+                            delete from author where id < 0""",
     "delete parents": "delete from post where id <= {n}",
     "delete threads": "delete from comment where id <= {n} / 2 * 2",
     "add children": """insert into comment select -g, g, g

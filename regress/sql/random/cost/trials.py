@@ -119,6 +119,21 @@ def update_items(n):
     return f"update item set amount = 1 where id <= {n}"
 
 
+# Writes beside a batch of subqueries that each want the first rows of a range.
+BATCH_WRITES = {
+    "inserts": lambda n: tables.insert("plain", OWN, n),
+    "updates": update_items,
+    "gaps": "delete from item where id <= {} and id % 50 < 40".format,
+}
+FIRST_ROWS = {
+    "next": "select id from item where id >= k order by id limit 2",
+    "previous": "select id from item where id < k order by id desc limit 2",
+    "next by index": "select id from item where price > k order by price limit 3",
+    "previous by index": """select id from item where price <= k
+                            order by price desc limit 1""",
+}
+
+
 def seeking(r):
     return r.pick({"free": "", "seeking": MUST_SEEK}, free=2)
 
@@ -207,6 +222,13 @@ def growing_application_writes(r):
                       for n in WRITES]
 
 
+def growing_batch_writes(r):
+    before, first = r.pick(BATCH_WRITES), r.pick(FIRST_ROWS)
+    sql = f"""select k, array({first}) from (select id * 19 k from staged
+              union all values (1600), ({OWN} + 5), (2 * {OWN})) s"""
+    return 1, False, [Run("plain_large", before(n), MUST_SEEK + sql) for n in WRITES]
+
+
 def growing_change(r):
     sql, n = r.pick(applications.BULK), r.randrange(40, 130)
     return 10, False, [Run("blog_large", "", MUST_SEEK + sql.format(n=size))
@@ -245,6 +267,7 @@ FAMILIES = {
     "application": (growing_application, 500),
     "application writes": (growing_application_writes, 300),
     "triggers": (growing_triggers, 400),
+    "batches": (growing_batch_writes, 30),
     "list": (growing_list, 300),
     "unread rows": (growing_unread_rows, 150),
     "limit": (crossing("plain_large", limits.PLAIN), 100),

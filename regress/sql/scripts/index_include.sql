@@ -6,7 +6,8 @@ declare
   line text;
 begin
   for line in execute 'explain ' || query loop
-    if line like '%Index Only Scan%' then return true; end if;
+    -- A hashed table without an entry table probes a unique index instead.
+    if line ~ 'Index Only Scan|Probe:' then return true; end if;
   end loop;
   return false;
 end $$;

@@ -553,7 +553,7 @@ open_once(struct gw_session *s, struct gw_portal *p)
 			gw_temp_note_fields(s->temp, gw_txn_catalog(s));
 		return NULL;
 	}
-	TRY(gw_portal_meet_partner_holds(p));
+	TRY(gw_portal_meet_holds(p));
 	p->source = pr->as_of ? gw_travel_source(s, p)
 			      : gw_txn_source(s, p, pr->writes);
 	/* Conditions keep the values that access to past rows was checked with.

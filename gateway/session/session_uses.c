@@ -497,13 +497,33 @@ gw_portal_use_to_read(struct gw_portal *p, const struct cl_catalog *c,
 	return gw_portal_use(p, c, reads, &(bool){0});
 }
 
+/* The parent's policies, owner and triggers govern the rows that its children
+ * get, but a change of them holds no child. DETACH CONCURRENTLY lets writers
+ * pass, and a program of release 0.5.0 may write beside its own migration. */
 struct err *
-gw_portal_meet_partner_holds(struct gw_portal *p)
+gw_portal_meet_parent_hold(struct gw_portal *p, const struct cl_table *t)
+{
+	struct gw_session *s = p->session;
+	uint32_t txn = gw_view_holder(p->stmt.view, s->w, p->arena, t->id);
+	struct cl_pending record;
+
+	if (!txn || !reads_strictly(s) || mutate("parent_hold_passed") ||
+	    !(t->partitioning.strategy ||
+		cl_has_inheritors(p->env.catalog, t)) ||
+	    !cl_pending_read(
+		cl_find(gw_catalog_now(s->w->catalog), CL_PENDING, txn),
+		&record) ||
+	    record.concurrent)
+		return NULL;
+	return gw_view_may_write(&p->stmt, p->arena, t);
+}
+
+struct err *
+gw_portal_meet_holds(struct gw_portal *p)
 {
 	const struct cl_catalog *c = p->plan->catalog;
 
-	if (!cl_pending_any(gw_catalog_now(p->session->w->catalog)) ||
-	    !may_become_final(p))
+	if (!cl_pending_any(gw_catalog_now(p->session->w->catalog)))
 		return NULL;
 	for (const struct sql_need *n = p->plan->prepared->needs; n;
 	     n = n->next) {
@@ -511,11 +531,15 @@ gw_portal_meet_partner_holds(struct gw_portal *p)
 		    !n->system && gw_implied_mode(n) == CL_ROW_EXCLUSIVE
 			? cl_catalog_table(c, n->id)
 			: NULL;
-		uint32_t count = 0;
-		const struct cl_table **all =
-		    t ? cl_descendants(p->arena, c, t, &count) : NULL;
+		const struct cl_table **all;
+		uint32_t count;
 
-		while (count--) {
+		if (!t)
+			continue;
+		TRY(gw_portal_meet_parent_hold(p, t));
+		if (!may_become_final(p))
+			continue;
+		for (all = cl_descendants(p->arena, c, t, &count); count--;) {
 			/* An ordinary hold stops only the writers that reach
 			 * it. */
 			if (gw_view_holder(p->stmt.view, p->stmt.worker,

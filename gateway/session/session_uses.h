@@ -20,9 +20,14 @@ struct err *gw_portal_use_to_read(struct gw_portal *p,
 /* The same for a sequence that the running statement is about to change. */
 struct err *gw_session_use_sequence(
     struct gw_session *s, struct arena *a, uint32_t oid);
-/* A change that could not restart at its checks of foreign keys fails here, as
- * gw_view_may_write, if their other table is being replaced. */
-struct err *gw_portal_meet_partner_holds(struct gw_portal *p);
+/* A write through a table that has children fails here, as gw_view_may_write,
+ * if another transaction is changing that table. */
+struct err *gw_portal_meet_parent_hold(
+    struct gw_portal *p, const struct cl_table *t);
+/* The same for all tables that the plan writes. One that could not restart at
+ * its checks of foreign keys also fails if their other table is being replaced.
+ */
+struct err *gw_portal_meet_holds(struct gw_portal *p);
 /* Returns whether an open cursor of the portal's session reads the table. A
  * partitioned one has no rows to read, unless `with_partitions` is set. */
 bool gw_session_has_cursor_on(

@@ -66,7 +66,10 @@ PAIR_SCHEMA = SCHEMA + """;
     create function one() returns int return 1;
     create table u (id serial primary key, m mood, s small, n int default one());
     create table twig (id int references u) partition by list (id);
-    create table bud partition of twig default; insert into u default values"""
+    create table bud partition of twig default; insert into u default values;
+    create table loose (like tree including all); create table elder (n int);
+    create table heir () inherits (elder); insert into heir values (1)"""
+SECURE = "alter table tree enable row level security"
 LIKE = "create table copy (like t including all)"
 REWRITE = "alter table t add m float default random()"
 # Pairs of transactions. The second of WAITING waits for the first, and those of PASSING
@@ -90,6 +93,12 @@ WAITING = (
     ("alter table t add m mood", "drop type mood cascade"),
     ("drop table bud", "delete from u"),
     ("create table kid () inherits (t)", "alter table t rename n to m"),
+    (SECURE, "insert into tree values (5, 5)"),
+    (SECURE, "set transaction isolation level repeatable read; delete from tree"),
+    ("create policy p on tree using (n > 0)", "update tree set n = 3"),
+    ("alter table tree disable trigger user", "delete from tree where id = 1"),
+    ("drop table rest", "delete from tree where id = 1"),
+    ("alter table elder enable row level security", "delete from elder"),
 )
 PASSING = (
     (LIKE, "create index on t (n, id); comment on table t is 'x'"),
@@ -102,7 +111,10 @@ PASSING = (
     ("lock only tree in access share mode", "truncate leaf"),
     ("update tree set n = 3", "alter table tree alter n set statistics 20"),
     ("alter table tree disable trigger user", "truncate leaf"),
-    ("alter table tree enable row level security", "delete from leaf"),
+    (SECURE, "delete from leaf"),
+    ("alter table tree detach partition rest", "truncate leaf"),
+    ("alter table tree attach partition loose for values in (7)",
+     "delete from tree where id = 1"),
     ("grant select on tree to public", "alter table leaf alter n set not null"),
     ("create table more partition of tree for values in (3)", "truncate leaf"),
     ("drop table bud", "insert into u default values"),
@@ -275,7 +287,20 @@ def run_table_locks(owner, writer):
         equal((done.result(), answer(owner, "commit")), ("", ""), name)
 
 
-SCENARIOS = run_pairs, run_new_dependents, run_renamed_index, run_table_locks
+def run_new_policy(owner, writer):
+    """A write through a parent obeys the policy that it has waited for."""
+    owner.execute("drop role if exists clerk; create role clerk")
+    for write in ("insert into tree values (5, -1)", "update tree set n = -1"):
+        owner.execute(SCHEMA + "; grant usage on schema public to clerk;"
+                      "grant all on tree to clerk;"
+                      "create policy p on tree using (true) with check (n > 0)")
+        owner.execute("begin;" + SECURE)
+        done = start(writer, "set local role clerk;" + write, owner)
+        equal((answer(owner, "commit"), done.result()), ("", "ERROR 42501"), write)
+
+
+SCENARIOS = (run_pairs, run_new_dependents, run_renamed_index, run_table_locks,
+             run_new_policy)
 
 
 @claim

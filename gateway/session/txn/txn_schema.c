@@ -161,6 +161,7 @@ is_local_command(enum sql_alter_kind kind)
 	case SQL_ALTER_FORCE_ROW_SECURITY:
 	case SQL_ALTER_NO_FORCE_ROW_SECURITY:
 	case SQL_ALTER_ATTACH:
+	case SQL_ALTER_DETACH:
 		return true;
 	default:
 		return false;
@@ -300,6 +301,7 @@ gw_txn_schema_copy(struct gw_portal *p, bool *waited)
 	    waited));
 	if (*waited)
 		return NULL;
+	TRY(gw_portal_meet_parent_hold(p, &o->u.table));
 	all = sql_part_tables(p->arena, p->env.catalog, &o->u.table, &n);
 	for (uint32_t i = 0; i < n; i++)
 		if (!all[i]->partitioning.strategy)

@@ -463,9 +463,12 @@ mode_of(const struct gw_change *ch, const struct gw_claims *claims, bool staged,
 {
 	if (!staged && manner_of(ch->stmt) == GW_DDL_CONCURRENT)
 		return CL_MAINTENANCE;
-	if (!spares_locks || !gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES))
+	if (!spares_locks || (!gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES) &&
+				 !mutate("weak_mode_at_level_11")))
 		return CL_SCHEMA_CHANGE;
-	return only_adds_indexes(ch, claims) ? CL_NEW_INDEX : CL_WRITE_RULE;
+	return only_adds_indexes(ch, claims) || mutate("write_rule_as_index")
+		   ? CL_NEW_INDEX
+		   : CL_WRITE_RULE;
 }
 
 struct err *
@@ -505,7 +508,7 @@ gw_change_lock(struct gw_change *ch, struct gw_claims *claims, bool staged,
 			c->passive ? offline || loses_field : hidden) ||
 		    !gw_rowlocks_of(s) ||
 		    (stays_lockable &&
-			(s->alone ||
+			(s->alone || mutate("weak_mode_kept") ||
 			    gw_rowlocks_has_table(s->locks, t->id, mode))))
 			continue;
 		if (!own->of) {

@@ -170,7 +170,8 @@ gw_claims_mark_minor(struct gw_change *ch, struct gw_claims *claims)
 	     c++) {
 		const struct cl_object *o = c->after;
 		const struct cl_object *was = cl_find(ch->base, o->kind, o->id);
-		bool refined = gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES) &&
+		bool refined = (gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES) ||
+				   mutate("local_hold_at_level_11")) &&
 			       (c->partner || !claims->rewrites);
 		struct cl_hold h;
 
@@ -181,7 +182,8 @@ gw_claims_mark_minor(struct gw_change *ch, struct gw_claims *claims)
 			h.minor = h.local = true;
 		c->minor = h.minor &&
 			   (all_minor || (refined && is_bystander(ch, c, was)));
-		c->local = h.local && refined && is_local(ch, c, was);
+		c->local = (h.local || mutate("hold_local_again")) && refined &&
+			   is_local(ch, c, was);
 	}
 }
 

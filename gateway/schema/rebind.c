@@ -1,5 +1,6 @@
 #include "gateway/schema/rebind.h"
 
+#include "base/mutate.h"
 #include "cluster/catalog_kind.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/depend.h"
@@ -212,7 +213,7 @@ gw_rebind_lock(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
 
 	if (is_own(&ch, o->id))
 		return NULL;
-	if (o->kind == CL_TABLE)
+	if (o->kind == CL_TABLE && !mutate("definition_unlocked"))
 		TRY(gw_table_lock_at_manager(s, a, &o->u.table, mode));
 	until_us = world_mono_us(s->worker->world) + CONFIRM_US;
 	(void)gw_catalog_confirm(s->worker->catalog,

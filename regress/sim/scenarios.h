@@ -127,6 +127,7 @@ extern const struct scenario scenario_swap_prepared;
 extern const struct scenario scenario_empty_tables;
 extern const struct scenario scenario_drop_missed, scenario_cut_off;
 extern const struct scenario scenario_key_holds;
+extern const struct scenario scenario_related, scenario_related_11;
 extern const struct scenario scenario_reuse;
 extern const struct scenario scenario_outbox;
 extern const struct scenario scenario_xmin;

@@ -12,6 +12,8 @@ from datetime import datetime
 from pathlib import Path
 from unittest import mock
 
+import psycopg2
+
 from claims import check, equal, wait_for
 from conversion import upgrade_and_convert
 from definitions import convert_definitions
@@ -408,6 +410,54 @@ def a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade(old):
         cluster.revive()
 
 
+def related_changes(first, second):
+    """Each change takes a hold or a lock that has another form from level 12 on."""
+    for change in ("alter table tree enable row level security",
+                   "create index on tree (n)", "create table r (id int references tree)",
+                   "alter table tree alter n set default 1; create table c (like tree)"):
+        first.execute("begin;" + change)
+        equal(refusal(second, "alter table tree add m int"), "55P03", change)
+        first.execute("rollback")
+    first.execute("begin; alter table tree force row level security")
+
+
+def refusal(cursor, sql):
+    try:
+        cursor.execute(sql)
+    except psycopg2.Error as error:
+        return error.pgcode
+    return None
+
+
+def schema_holds_suit_programs_of_level_n_and_outlast_the_raise(old: Release) -> None:
+    with old.programs():
+        cluster = Cluster(nodes=3, gateways=2)
+    with cluster:
+        cluster.wait_voters(3)
+        cluster.query("create table tree (id int primary key, n int) partition by list "
+                      "(id); create table leaf partition of tree default")
+        for processes in cluster.gateways[:1], cluster.nodes, cluster.gateways[1:]:
+            for process in processes:
+                restart_with_current_build(process)
+            wait_for(lambda: cluster.works(0) and cluster.works(1), 60, "both serve")
+            pair = [cluster.connect(n).cursor() for n in (0, 1)]
+            for first, second in pair, pair[::-1]:
+                first.execute("set lock_timeout = 0")
+                second.execute("set lock_timeout = 500")
+                related_changes(first, second)
+                equal(refusal(second, "truncate leaf"), "55P03")
+                first.execute("rollback")
+        first.execute("begin; alter table only tree alter id set not null")
+        wait_for(lambda: not cluster.refusal(
+            f"alter cluster set feature level {NEW_LEVEL}"), 60, "the level rises")
+        first.execute("alter table tree enable row level security")
+        equal(refusal(second, "truncate leaf"), "55P03", "the older hold")
+        first.execute("commit")
+        related_changes(first, second)
+        second.execute("set lock_timeout = '60s'; truncate leaf")
+        first.execute("commit")
+
+
 def record(old):
     for nodes, archive in old.recorded.items():
         with recording() as directory:
@@ -452,6 +502,8 @@ def tests(old):
         add(stored_definitions_of_level_n_are_converted)
         add(indexes_of_level_n_keep_their_results)
         add(repetitive_files_of_level_n_do_not_grow)
+    if FULL and old.level == 11:
+        add(schema_holds_suit_programs_of_level_n_and_outlast_the_raise)
     if FULL and old.level >= 10:
         add(calm_clients_lose_nothing_in_an_upgrade_from_level_n)
     return found

@@ -69,22 +69,20 @@ may_write(struct writing *wr, const struct cl_table *t)
 
 /* The transaction's entry of the table, with a catalog that stays. */
 static struct err *
-table_of(struct writing *wr, const struct cl_table *t,
+entry_of(struct writing *wr, const struct cl_table *t,
     const struct gw_overlay_table **out)
 {
 	struct gw_stmt *stmt = wr->os->src.stmt;
 	const struct cl_table *newest;
 	struct cl_catalog *now;
-	bool waited;
 
-	if (stmt->atomic_locks)
-		TRY(gw_table_register_writer(stmt, wr->arena,
-		    t->index ? t->index->table : t->id, &waited));
-	TRY(may_write(wr, t));
-	TRY(gw_uses_reach_write(stmt, wr->arena, t, false));
 	TRY(gw_nested_ddl_adopt(wr->os, wr->arena, wr->w, wr->n, &t));
+	now = gw_catalog_now(stmt->worker->catalog);
+	newest = cl_catalog_table(now, t->id);
 	*out = gw_overlay_table(wr->os->overlay, t->id);
-	if (*out && (*out)->t->version != t->version &&
+	if (*out &&
+	    ((*out)->t->version != t->version ||
+		(newest && newest->version != t->version)) &&
 	    !has_changes(wr->os->overlay, t->id))
 		*out = NULL; /* what it wrote was cut */
 	if (*out && (*out)->t->version < t->version)
@@ -99,12 +97,27 @@ table_of(struct writing *wr, const struct cl_table *t,
 		    "Roll back and retry the transaction.");
 	if (*out)
 		return NULL;
-	now = gw_catalog_now(stmt->worker->catalog);
-	newest = cl_catalog_table(now, t->id);
 	if (!newest || newest->version != t->version)
 		return gw_source_stale(&wr->os->src, wr->arena);
 	*out = gw_overlay_add_table(wr->os->overlay, newest, now);
 	return NULL;
+}
+
+/* The same, as a writer of the table. A statement with an old plan must not
+ * become one, because after its restart it may only lock rows. */
+static struct err *
+table_of(struct writing *wr, const struct cl_table *t,
+    const struct gw_overlay_table **out)
+{
+	struct gw_stmt *stmt = wr->os->src.stmt;
+	bool waited;
+
+	if (stmt->atomic_locks)
+		TRY(gw_table_register_writer(stmt, wr->arena,
+		    t->index ? t->index->table : t->id, &waited));
+	TRY(may_write(wr, t));
+	TRY(entry_of(wr, t, out));
+	return gw_uses_reach_write(stmt, wr->arena, t, false);
 }
 
 /* What w makes of a key that the transaction has not touched. False: nothing,

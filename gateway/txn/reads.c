@@ -1090,6 +1090,17 @@ rely_on(struct gw_reads *r, struct arena *a, struct gw_overlay *o,
 	return gw_overlay_put(o, &c);
 }
 
+/* Another transaction's schema hold lets a read pass, but not a condition. */
+static bool
+is_held(const struct gw_stmt *s, const struct gw_read_row *row)
+{
+	const struct cl_table *t =
+	    cl_catalog_table(gw_catalog_now(s->worker->catalog), row->table);
+
+	return t && gw_view_bars_locks(
+			s->view, s->worker, t->index ? t->index->table : t->id);
+}
+
 bool
 gw_reads_have_keys(const struct gw_reads *r, const struct gw_stmt *s)
 {
@@ -1098,9 +1109,14 @@ gw_reads_have_keys(const struct gw_reads *r, const struct gw_stmt *s)
 	    r->conditions == GW_READS_WITHDRAWN)
 		return false;
 	LIST_FOREACH(at, &r->rows)
-	if (has_lost_index(gw_catalog_now(s->worker->catalog),
-		LIST_ENTRY(at, struct gw_read_row, link)))
-		return false;
+	{
+		const struct gw_read_row *row =
+		    LIST_ENTRY(at, struct gw_read_row, link);
+
+		if (has_lost_index(gw_catalog_now(s->worker->catalog), row) ||
+		    is_held(s, row))
+			return false;
+	}
 	return true;
 }
 

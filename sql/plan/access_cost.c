@@ -116,8 +116,10 @@ add_column(struct sql_profile *p, struct sql_key *k,
 			    (col->has_hi && is_unknown(col->hi_conj));
 	}
 	k->size.unknown |= c.unknown;
-	/* An open table's key has each value in several types. */
-	if (pinned && k->t->open && col->eq_conj)
+	/* An open table's key has each value in several types, unless a row
+	 * comparison has pinned the column to its bound. */
+	if (pinned && k->t->open && col->eq_conj &&
+	    col->eq_conj != col->lo_conj && col->eq_conj != col->hi_conj)
 		sql_clauses_add_condition(p, to, col->eq_conj->e);
 	else if (!pinned && col->order_locale.len && col->has_lo &&
 		 col->lo.type == EX_BYTEA) /* the prefix of a pattern */

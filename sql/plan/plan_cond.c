@@ -4,6 +4,7 @@
 #include "expr/geometry/shape.h"
 #include "expr/op.h"
 #include "expr/quantifier.h"
+#include "expr/scalar/integer.h"
 #include "expr/scalar/oid.h"
 #include "expr/text/order_key.h"
 #include "sql/bind/new_refusal.h"
@@ -127,6 +128,21 @@ has_one_type(const struct sql_key *k, const struct sql_key_col *c)
 	return !is_open(k, c) ||
 	       (c->type != EX_UNKNOWN && !(c->col->flags & CL_COL_MIXED) &&
 		   !mutate("open_or_is_no_list"));
+}
+
+/* A lookup in a mixed primary key may find more than its condition does
+ * (finds_equal_numbers), so no other key must gain on it. */
+bool
+sql_key_has_single_types(const struct sql_key *k)
+{
+	for (uint32_t i = 0; k->t->open && i < k->t->n_pkey; i++)
+		if (cl_table_column_id(k->t, k->t->pkey[i])->flags &
+		    CL_COL_MIXED)
+			return false;
+	for (uint32_t i = 0; k->t->open && i < k->n; i++)
+		if (!has_one_type(k, &k->cols[i]))
+			return false;
+	return true;
 }
 
 /* ---- equality ---- */
@@ -440,6 +456,31 @@ set_upper(const struct sql_key *k, struct sql_key_col *c, struct val v,
 	c->hi_conj = conj;
 }
 
+static bool
+has_plain_order(uint32_t type)
+{
+	return ex_is_integer(type) || type == EX_NUMERIC || type == EX_FLOAT4 ||
+	       type == EX_FLOAT8 || type == EX_TEXT || type == EX_VARCHAR ||
+	       type == EX_UUID || type == EX_DATE || type == EX_TIMESTAMP ||
+	       type == EX_TIMESTAMPTZ;
+}
+
+/* The bound applies to the keys of one type. The catalog may not know of the
+ * others yet, so those are read too, and the condition remains a filter. */
+static void
+note_open_bound(struct sql_key *k, struct sql_key_col *c, const char *op,
+    struct val v, struct sql_conj *conj)
+{
+	struct val out;
+
+	if (is_open(k, c) && sql_key_has_single_types(k) &&
+	    has_plain_order(c->type) &&
+	    sql_fit(k->x, v, c->type, &out) == SQL_FIT_EXACT &&
+	    !mutate("open_range_is_no_key"))
+		(op[0] == '>' ? set_lower : set_upper)(
+		    k, c, out, op[1] == '=', true, conj);
+}
+
 static void
 note_bound(struct sql_key *k, struct sql_key_col *c, const char *op,
     struct val v, struct sql_conj *conj)
@@ -448,8 +489,10 @@ note_bound(struct sql_key *k, struct sql_key_col *c, const char *op,
 	struct sql_local_times local;
 	struct val out;
 
-	if (k->t->open)
-		return; /* keys of several types are not in SQL's order */
+	if (k->t->open) {
+		note_open_bound(k, c, op, v, conj);
+		return;
+	}
 	switch (sql_fit(k->x, v, c->type, &out)) {
 	case SQL_FIT_EXACT:
 		break;

@@ -239,6 +239,9 @@ uint32_t sql_probes(struct sql_exec *x, const struct cl_column *col,
 /* ---- plan_cond.c ---- */
 /* What a condition says of a key. */
 void sql_key_note(struct sql_key *k, struct sql_conj *conj);
+/* Whether ranges and ORs may bound the key. That holds for all but some keys of
+ * open tables, whose columns may have several types. */
+bool sql_key_has_single_types(const struct sql_key *k);
 /* Marks the columns that a lookup will pin, without values. */
 void sql_key_note_lookup(struct sql_key *k, const struct sql_lookup *lookup);
 /* Whether the operator, which may be NULL, is one of = < <= > >=. */

@@ -171,7 +171,10 @@ put_column(
 	else if (k->index && i < k->index->n_columns)
 		ex_index_put(b, k->t, k->index, i, *v);
 	else
-		ex_key_put(b, CL_TAG_NONE, CL_KEY_ASC, *v);
+		ex_key_put(b,
+		    k->t->open && !k->index ? ex_type(v->type)->tag
+					    : CL_TAG_NONE,
+		    CL_KEY_ASC, *v);
 }
 
 /* Combination i of the values of the first n columns. */
@@ -244,10 +247,16 @@ without_nulls(
 }
 
 static struct cl_key_range
+under(struct arena *a, struct str prefix)
+{
+	return (struct cl_key_range){
+	    prefix, prefix.len ? cl_key_after_prefix(a, prefix) : STR_NONE};
+}
+
+static struct cl_key_range
 range_of(struct sql_key *k, struct str prefix, uint32_t i)
 {
-	struct cl_key_range r = {prefix,
-	    prefix.len ? cl_key_after_prefix(k->x->arena, prefix) : STR_NONE};
+	struct cl_key_range r = under(k->x->arena, prefix);
 	const struct sql_key_col *c = i < k->n ? &k->cols[i] : NULL;
 
 	if (!c || (!c->has_lo && !c->has_hi && !c->not_null))
@@ -294,6 +303,35 @@ sql_ranges_fit(const struct cl_key_range *r, uint32_t n)
 	return n <= SQL_RANGES_MAX && bytes < SQL_AMONG_BYTES;
 }
 
+static void
+add_range(struct arena *a, struct sql_ranges *to, struct cl_key_range r)
+{
+	if (r.end.len && str_cmp(r.start, r.end) >= 0)
+		return;
+	to->items = arena_more(a, to->items, to->n, &to->cap, sizeof r);
+	to->items[to->n++] = r;
+}
+
+/* An open table's keys are sorted by type first. So this adds the bounded range
+ * of column i's own type, and all keys of other types, which rarely exist. */
+static void
+add_open_ranges(
+    struct sql_key *k, struct str prefix, uint32_t i, struct sql_ranges *to)
+{
+	const struct sql_key_col *c = &k->cols[i];
+	struct arena *a = k->x->arena;
+	struct cl_key_range own = range_of(k, prefix, i),
+			    all = under(a, prefix);
+	struct str bound =
+	    with_column(k, prefix, i, c->has_lo ? c->lo : c->hi, false);
+	struct cl_key_range type = under(a, str_of(bound.p, prefix.len + 1));
+
+	without_nulls(k, prefix, i, &all);
+	add_range(a, to, (struct cl_key_range){all.start, type.start});
+	add_range(a, to, cl_range_intersection(own, type));
+	add_range(a, to, (struct cl_key_range){type.end, all.end});
+}
+
 void
 sql_key_ranges(struct sql_key *k, struct sql_ranges *out)
 {
@@ -306,15 +344,13 @@ sql_key_ranges(struct sql_key *k, struct sql_ranges *out)
 	if (k->empty || k->n_arms)
 		return;
 	prefixes = combinations(k, n, count, &n_prefixes);
-	for (uint32_t i = 0; i < n_prefixes; i++) {
-		struct cl_key_range r = range_of(k, prefixes[i], n);
-
-		if (r.end.len && str_cmp(r.start, r.end) >= 0)
-			continue;
-		out->items = arena_more(
-		    k->x->arena, out->items, out->n, &out->cap, sizeof r);
-		out->items[out->n++] = r;
-	}
+	for (uint32_t i = 0; i < n_prefixes; i++)
+		if (k->t->open && n < k->n &&
+		    (k->cols[n].has_lo || k->cols[n].has_hi))
+			add_open_ranges(k, prefixes[i], n, out);
+		else
+			add_range(
+			    k->x->arena, out, range_of(k, prefixes[i], n));
 }
 
 /* A bound longer than any key does not fit a request: a prefix of it does. */

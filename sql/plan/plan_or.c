@@ -2,7 +2,8 @@
  *
  * If every arm of an OR bounds the same key, the scan reads the union of the
  * arms' points or ranges. If the arms bound different keys, the scan goes by
- * primary key and names the ranges as candidates (struct sql_scan_req). */
+ * primary key and names the ranges as candidates (struct sql_scan_req), unless
+ * the table is open. */
 #include <stdlib.h>
 
 #include "base/mutate.h"
@@ -41,7 +42,8 @@ split_or(const struct sql_key *k, struct expr *e, struct arms *out)
 	struct arena *a = k->x->arena;
 	struct sql_operands all;
 
-	if (e->node != EX_OR || k->t->open)
+	if (e->node != EX_OR || !sql_key_has_single_types(k) ||
+	    (k->t->open && mutate("open_arms_are_no_key")))
 		return false;
 	all = sql_operands_of(a, e, EX_OR);
 	if (all.n > (mutate("long_or_is_no_key") ? SQL_RANGES_MAX : ARMS_MAX))
@@ -310,7 +312,7 @@ sql_keys_of_arms(struct sql_choice *c, const struct sql_conj *conj, uint32_t *n)
 {
 	struct keys all = {0};
 
-	if (!add_keys_of_or(c, conj->e, 0, &all))
+	if (c->pkey->t->open || !add_keys_of_or(c, conj->e, 0, &all))
 		return NULL;
 	*n = all.n;
 	return all.items;

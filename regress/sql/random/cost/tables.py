@@ -57,10 +57,10 @@ def columns_of(layout):
 
 
 def suits(layout, sql):
-    """The keys of an open table serve only equality, and have no expressions."""
+    """The keys of an open table give no order, and have no expressions."""
     missing = [rf"\b{c[0]}\b" for c in COLUMNS if c[0] not in LAYOUTS[layout][0]]
     if layout == "open":
-        missing.append(r" [<>]=? |between|like|order by|max\(id|lower|is null|reader")
+        missing.append(r"like|order by|max\(id|lower|is null|reader")
     return not (missing and re.search("|".join(missing), sql))
 
 

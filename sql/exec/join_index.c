@@ -7,7 +7,9 @@
  * entries that end before its interval.
  *
  * A term may fail on a row for which the join condition would not evaluate it.
- * Such a row is a candidate for every row of the other side. */
+ * Such a row is a candidate for every row of the other side. So are the rows
+ * for which an index of many arms has no room, since not every join can spill.
+ */
 #include "sql/exec/join_index.h"
 
 #include "base/guard.h"
@@ -16,6 +18,9 @@
 
 /* The element that stands for an empty set, and that every container has. */
 #define EMPTY_SET UINT64_C(0x5e7)
+#define ARMS_FEW  16u
+/* With more arms, the index may take this part of the statement's memory. */
+#define MEMORY_SHARE 8u
 
 struct interval {
 	struct val low, high; /* NULL: unbounded */
@@ -248,15 +253,26 @@ add_entries(struct arena *a, struct arm_index *arm, struct sql_join_row *row)
 	}
 }
 
+static bool
+is_full(const struct sql_join_index *ix)
+{
+	size_t memory = ix->node->x->env->memory_max;
+
+	return ix->spec->arms.n > ARMS_FEW &&
+	       arena_bytes(ix->arena) >
+		   (memory ? memory : SQL_MEMORY_DEFAULT) / MEMORY_SHARE;
+}
+
 struct err *
 sql_join_index_add(struct sql_join_index *ix, struct sql_join_row *row)
 {
-	bool failed;
+	bool failed = is_full(ix);
 
 	ASSERT(ix->number == 0);
 	if (!ix->first)
 		ix->first = row;
-	TRY(sign_all(ix, SQL_INNER, &failed));
+	if (!failed)
+		TRY(sign_all(ix, SQL_INNER, &failed));
 	if (failed) {
 		ix->failed = arena_more(ix->arena, ix->failed, ix->n_failed,
 		    &ix->failed_cap, sizeof row);

@@ -31,6 +31,20 @@ insert into t select i, 3, 500 from generate_series(1400, 1402) i;
 select * from firsts;
 rollback;
 
+-- A join that cannot spill has more arms than its index has room for.
+create table few as select generate_series(1, 1900) k;
+analyze few;
+set jit = off;
+do $$
+declare
+    found int[];
+begin
+    execute format('select array(select t.id from t join few on %s order by 1 limit 3)',
+        (select string_agg('k = id + ' || i * 7, ' or ') from generate_series(0, 5999) i))
+    into found;
+    raise notice '%', found;
+end $$;
+
 -- Two local times are one instant where the clock skips. Some are no instant.
 set timezone = 'Europe/Berlin';
 create table local_time (ts timestamp, d date);
@@ -65,4 +79,4 @@ select count(*), count(editor) from note;
 delete from person where id in (6, 7);
 
 drop view firsts;
-drop table t, probe, local_time, note, strict_note, kept_note, person;
+drop table t, probe, few, local_time, note, strict_note, kept_note, person;

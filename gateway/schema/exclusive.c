@@ -98,6 +98,17 @@ redefines_policy(const struct cl_policy *was, const struct cl_policy *is)
 	       !is_same_text(was->check, is->check);
 }
 
+/* A statement on a parent first holds it unchanged. If it waited only at a
+ * later step, a block that went on to change the table would deadlock with it.
+ */
+static bool
+begins_on_parent(const struct gw_change *ch, const struct gw_claim *c,
+    const struct cl_table *was)
+{
+	return c->changed && !ch->stmt->pending->stays_local &&
+	       (was->partitioning.strategy || cl_has_inheritors(ch->base, was));
+}
+
 /* The readers of a parent meet the gate of an inheritance child when they reach
  * it. A partition also changes its parent, unless it has left that already. */
 static void
@@ -115,7 +126,7 @@ add_table(
 	if (leaves)
 		exclude(x, cl_table_oid(was), GW_RULE_LOSES_CHILD);
 	else if (ch->stmt->pending->manner == GW_DDL_EXCLUSIVE && !c->passive &&
-		 redefines_table(x, was))
+		 (redefines_table(x, was) || begins_on_parent(ch, c, was)))
 		exclude_table(x, was->id);
 }
 

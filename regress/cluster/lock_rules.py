@@ -287,6 +287,16 @@ def run_table_locks(owner, writer):
         equal((done.result(), answer(owner, "commit")), ("", ""), name)
 
 
+def run_reader_changes_parent(reader, other):
+    """A change that waits for a reader of a parent does not hold the parent yet."""
+    for table in "tree", "elder":
+        reader.execute(PAIR_SCHEMA)
+        reader.execute(f"begin; table {table}")
+        done = start(other, f"begin; alter table {table} rename n to m", reader)
+        equal(answer(reader, f"alter table {table} add k int; commit"), "", table)
+        equal((done.result(), answer(other, "commit")), ("", ""), table)
+
+
 def run_new_policy(owner, writer):
     """A write through a parent obeys the policy that it has waited for."""
     owner.execute("drop role if exists clerk; create role clerk")
@@ -300,7 +310,7 @@ def run_new_policy(owner, writer):
 
 
 SCENARIOS = (run_pairs, run_new_dependents, run_renamed_index, run_table_locks,
-             run_new_policy)
+             run_reader_changes_parent, run_new_policy)
 
 
 @claim

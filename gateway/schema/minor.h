@@ -8,7 +8,7 @@
  * A *local* change leaves alone what a table's children, or the
  * users of a type, rely on, and its statement has no later step for them. It
  * renames a table, sets an owner, a policy or a domain's default, relaxes a
- * domain, or adds or drops a partition. */
+ * domain, or adds or removes a partition. */
 #ifndef GATEWAY_SCHEMA_MINOR_H
 #define GATEWAY_SCHEMA_MINOR_H
 

@@ -413,8 +413,9 @@ def a_cluster_that_an_index_build_keeps_crashing_starts_after_the_upgrade(old):
 def related_changes(first, second):
     """Each change takes a hold or a lock that has another form from level 12 on."""
     for change in ("alter table tree enable row level security",
-                   "create index on tree (n)", "create table r (id int references tree)",
-                   "alter table tree alter n set default 1; create table c (like tree)"):
+                   "create index on tree (n)",
+                   "create table r (id int references tree)",
+                   "create table c (like tree); alter table tree drop n"):
         first.execute("begin;" + change)
         equal(refusal(second, "alter table tree add m int"), "55P03", change)
         first.execute("rollback")

@@ -393,8 +393,29 @@ holds_object(struct rival *r, uint32_t id)
 	       r->hold.txn == r->record.id;
 }
 
+static struct str
+argument_types(const struct cl_routine *f)
+{
+	return str_of(
+	    f->signature.p + f->name.len, f->signature.len - f->name.len);
+}
+
+/* A held name ends before a routine's argument types, which never change. */
 static bool
-holds_name(struct rival *r, struct str name)
+shares_names(struct rival *r, const struct cl_object *o)
+{
+	const struct cl_hold *h = &r->hold;
+	const struct cl_object *other;
+
+	if (h->kind != CL_ROUTINE || o->kind != CL_ROUTINE)
+		return h->kind != CL_ROUTINE && o->kind != CL_ROUTINE;
+	other = cl_hold_image(r->arena, r->stored, h, h->after);
+	return !other || str_eq(argument_types(&other->u.routine),
+			     argument_types(&o->u.routine));
+}
+
+static bool
+holds_name(struct rival *r, const struct cl_object *o, struct str name)
 {
 	uint32_t key = cl_hold_name_key(r->record.id, name);
 	struct cl_hold *h = &r->hold;
@@ -403,7 +424,8 @@ holds_name(struct rival *r, struct str name)
 	while (cl_hold_read(
 	    r->arena, cl_linked(r->stored, CL_LINK_HELD_NAMES, key, &at), h))
 		for (uint32_t i = 0; i < h->n_names; i++)
-			if (h->txn == r->record.id && str_eq(h->names[i], name))
+			if (h->txn == r->record.id &&
+			    str_eq(h->names[i], name) && shares_names(r, o))
 				return !mutate("ddl_names_unheld");
 	return false;
 }
@@ -474,7 +496,7 @@ conflicts(
 					  h))))
 			return true;
 	for (uint32_t i = 0; i < wanted->n_names; i++)
-		if (holds_name(r, wanted->names[i]))
+		if (holds_name(r, o, wanted->names[i]))
 			return true;
 	return (disturbs_users(o->kind, o->deleted) &&
 		   needs_object(r, o, wanted)) ||

@@ -112,6 +112,8 @@ PASSING = (
     ("update tree set n = 3", "alter table tree alter n set statistics 20"),
     ("alter table tree disable trigger user", "truncate leaf"),
     (SECURE, "delete from leaf"),
+    ("create function f(int) returns int return 1",
+     "create function f(text) returns int return 1; create table f ()"),
     ("alter table tree detach partition rest", "truncate leaf"),
     ("alter table tree attach partition loose for values in (7)",
      "delete from tree where id = 1"),
@@ -297,6 +299,16 @@ def run_reader_changes_parent(reader, other):
         equal((done.result(), answer(other, "commit")), ("", ""), table)
 
 
+def run_one_signature(first, second):
+    for made in ("create function f() returns int return 1",
+                 "alter function one rename to f"):
+        first.execute(PAIR_SCHEMA)
+        first.execute("begin;" + made)
+        done = start(second, "create function f() returns int return 2", first)
+        equal(answer(first, "commit"), "", made)
+        check(done.result() in ("ERROR 42723", "ERROR 23505"), made, done.result())
+
+
 def run_new_policy(owner, writer):
     """A write through a parent obeys the policy that it has waited for."""
     owner.execute("drop role if exists clerk; create role clerk")
@@ -310,7 +322,7 @@ def run_new_policy(owner, writer):
 
 
 SCENARIOS = (run_pairs, run_new_dependents, run_renamed_index, run_table_locks,
-             run_reader_changes_parent, run_new_policy)
+             run_reader_changes_parent, run_one_signature, run_new_policy)
 
 
 @claim

@@ -27,7 +27,8 @@ ORDER = re.compile(r"order by (\w+(?: desc)?)")
 # `starts` has pairs of an event's tick and the later tick at which it is sent instead.
 # `first` has the ticks of the events that go first when several can. With `weak`, a
 # transaction that updates rows takes FOR NO KEY UPDATE in place of FOR UPDATE. If the
-# event at the tick `outlasts` waits, all other transactions roll back.
+# event at the tick `outlasts` waits, the other transactions roll back; for a deadlock,
+# only the idle ones.
 Plan = namedtuple("Plan", "starts first weak outlasts",
                   defaults=[frozenset(), (), False, None])
 # `kind` is "waits", "fails" or "locks".
@@ -61,7 +62,7 @@ class Replay:
         self.current = {}  # by session, the event that waits or has yet to fail
         self.answers, self.confirmed, self.passes = {}, set(), {}
         self.rivals = set()  # events that could have gone before another
-        self.early = []  # events that failed with 40001, and wait here
+        self.early = []  # events that failed with 40001 or 40P01, and wait here
         self.mismatch = None
         self.undefined = None  # the reason why a mismatch would prove nothing
         server.prepare(schedule)
@@ -205,7 +206,7 @@ class Replay:
             self.confirmed.add(Claim(event.ended, "fails", event))
             self.confirmed.update(Claim(tick, "waits", event)
                                   for tick in event.waits if tick >= self.tick)
-        elif event.error == "40001" and event.session in self.edges:
+        elif event.error in ("40001", "40P01") and event.session in self.edges:
             self.early.append(event)
         session = event.session
         if session in self.edges:
@@ -222,17 +223,21 @@ class Replay:
 
     def outlast(self, event):
         """Confirms an error that PostgreSQL gives even if the blockers roll back."""
-        for session in range(PROBE):
-            if session == event.session:
-                continue
+        kept = set(self.edges) if event.error == "40P01" else {event.session}
+        for session in sorted(set(range(PROBE)) - kept):
             if session in self.stepper.stopped:
                 self.stepper.cancel(session)
             if self.server.sessions[session].state != "I":
                 self.server.run(session, "rollback")
-        got = self.stepper.resume(event.session)
-        if got and failure(got) == event.error:
+        got = {}
+        while free := [s for s, others in self.stepper.waits().items() if not others]:
+            got[free[0]] = self.stepper.resume(free[0])
+        answer = got.get(event.session)
+        if (failure(answer) == event.error if answer
+                else event.error == "40P01"
+                and event.session in self.stepper.deadlocked()):
             self.confirmed.add(Claim(event.ended, "fails", event))
-        self.stop(event, got or "waits")
+        self.stop(event, answer or "waits")
 
     def stop_at_cycle(self, cycles):
         self.note_passes()

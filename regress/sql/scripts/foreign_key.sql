@@ -327,3 +327,26 @@ insert into own values (3, 1, 'y');
 delete from own where a = 1;
 select * from own;
 drop table own;
+
+-- The order in which two keys delete children decides whether a descendant is refused.
+create table team (id int primary key);
+create table game (id int primary key, home int references team on delete cascade,
+    away int references team on delete cascade);
+create table ticket (id int primary key, game int references game on delete cascade);
+create table swap (id int primary key, given int references ticket on delete cascade,
+    taken int references ticket on delete restrict);
+create table rematch (id int primary key, first int references game on delete cascade,
+    second int references game on delete restrict);
+insert into team values (1), (2);
+insert into game values (1, null, 1), (2, 2, null);
+insert into rematch values (1, 1, 2);
+delete from team;
+select count(*) from rematch;
+drop table rematch;
+insert into team values (1), (2);
+insert into game values (1, null, 1), (2, 2, null);
+insert into ticket values (1, 1), (2, 2);
+insert into swap values (1, 1, 2);
+delete from team;
+select count(*) from swap;
+drop table swap, ticket, game, team;

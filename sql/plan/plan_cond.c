@@ -1,4 +1,6 @@
 /* What conditions say of the columns of a key: values, bounds, NULL. */
+#include <math.h>
+
 #include "base/mutate.h"
 #include "expr/array/array.h"
 #include "expr/geometry/shape.h"
@@ -157,14 +159,16 @@ finds_equal_numbers(struct sql_exec *x, const struct cl_table *t, uint32_t id)
 }
 
 /* Numbers and texts have their own probes. Any other value, such as a date
- * beside a timestamp, is converted to the only type that the column has. */
+ * beside a timestamp, is converted to the only type that the column has. That
+ * includes char(n), whose keys are not those of texts. */
 static bool
 needs_probes(const struct sql_key *k, const struct sql_key_col *c)
 {
 	const struct ex_type *t = ex_type(c->type);
 
-	return is_open(k, c) && (c->type == EX_UNKNOWN || t->category == 'N' ||
-				    t->category == 'S');
+	return is_open(k, c) &&
+	       (c->type == EX_UNKNOWN || t->category == 'N' ||
+		   (t->category == 'S' && c->type != EX_BPCHAR));
 }
 
 /* The values of a column that equal one of vs. False: cannot tell. */
@@ -233,6 +237,33 @@ equals_max(const struct sql_key *k, const struct sql_key_col *c)
 		   : 1;
 }
 
+/* A number is compared with a float as a float, so that many keys can equal
+ * one value. The probes find only one of them. */
+static bool
+has_inexact_probe(const struct sql_key *k, const struct sql_key_col *c,
+    const struct val *vs, uint32_t n)
+{
+	if (!is_open(k, c) || !has_one_type(k, c))
+		return false;
+	for (uint32_t i = 0; i < n; i++)
+		if (!vs[i].null &&
+		    (vs[i].type == EX_FLOAT4 || vs[i].type == EX_FLOAT8) &&
+		    (c->type == EX_NUMERIC ||
+			(ex_is_integer(c->type) && fabs(vs[i].u.d) >= 0x1p53)))
+			return true;
+	return false;
+}
+
+/* Programs of release 0.5.0 rely on a lookup for = and IN, unless it stands in
+ * an arm of an OR. The conjuncts of an arm name no relations. */
+static bool
+is_lookup_of_11(const struct sql_key *k, const struct sql_conj *conj)
+{
+	return conj->rels &&
+	       (conj->e->node == EX_CALL || conj->e->node == EX_IN) &&
+	       sql_session_is_for_11(k->x->arena, k->x->env);
+}
+
 static void
 note_eq(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
     uint32_t n, struct sql_conj *conj)
@@ -244,7 +275,8 @@ note_eq(struct sql_key *k, struct sql_key_col *c, const struct val *vs,
 	uint32_t per = equals_max(k, c), n_eq;
 	struct val *eq;
 
-	if (is_too_long(k, c, n))
+	if (is_too_long(k, c, n) ||
+	    (has_inexact_probe(k, c, vs, n) && !is_lookup_of_11(k, conj)))
 		return;
 	eq = NEW_N(k->x->arena, struct val, n * per + 1);
 	if (!eq_values(k, c, vs, n, as_text, eq, &n_eq))

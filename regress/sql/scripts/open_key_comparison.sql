@@ -38,3 +38,25 @@ reset skaidb.compatibility_level;
 update mixed set m = 0 where k = 2.5 returning n;
 delete from mixed where k = 1;
 select array_agg(n order by n) from mixed;
+
+-- A key of char(n) is compared with a text without its padding.
+create table padded (primary key (k));
+insert into padded (k) values ('a'::char(3)), ('b'::char(3)), ('c'::char(3));
+select count(*) from padded where k = 'a'::text;
+select count(*) from padded where k = 'a'::text or k = 'b'::text;
+select count(*) from padded where k = any (array['a', 'b']::text[]);
+select count(*) from padded where k in (select 'a'::name union all select 'b'::name);
+
+-- Several numbers can equal one float.
+create table rounded (primary key (k));
+create index on rounded (i);
+insert into rounded (k, i) values (0.1, 9007199254740992), (0.10000000000000000001, 9007199254740993), (2.0, 2);
+select count(*) from rounded where k = 0.1::float8;
+select count(*) from rounded where k = any (array[0.1, 2]::float8[]);
+select count(*) from rounded where i = 9007199254740992::float8;
+set skaidb.compatibility_level = 11;
+select count(*) from rounded where k = 0.1::float8 or k = 2::float8;
+select count(*) from rounded where k = 0.1::float8 or k > 1;
+select count(*) from rounded where k in (select 0.1::float4 union all select 2::float4);
+explain (costs off) select * from rounded where k = 2::float8;
+reset skaidb.compatibility_level;

@@ -3,11 +3,13 @@
 #include "base/mutate.h"
 #include "expr/array/array.h"
 #include "expr/scalar/tid.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/exec/batch/hashed_exists.h"
 #include "sql/exec/batch/prefetch.h"
 #include "sql/exec/row_key.h"
 #include "sql/exec/spill/store.h"
 #include "sql/exec/sub_int.h"
+#include "sql/plan/goal.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/quantified.h"
 #include "sql/plan/simplify.h"
@@ -497,18 +499,48 @@ arms_ahead(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 	return sql_fold_condition(x, e);
 }
 
+struct condition {
+	struct sql_exec *x;
+	const struct sql_query *q;
+	struct expr *e;
+};
+
+static bool
+is_unkeyed_column(const struct expr *e, void *arg)
+{
+	const struct condition *c = arg;
+	const struct sql_rel *r;
+
+	if (e->node != EX_COLUMN)
+		return false;
+	r = sql_only_table(c->q, sql_rels_of(c->q, e));
+	return !r || !sql_may_be_keyed(c->x, c->q, r, e);
+}
+
+/* A recursion may have no end where no row needs it. PostgreSQL runs it first
+ * only if indexes serve the whole condition, and release 0.5.0 never did. */
+static bool
+may_recurse_ahead(struct condition *c)
+{
+	return !sql_session_is_for_11(c->x->arena, c->x->env) &&
+	       !sql_expr_any(c->e, is_unkeyed_column, c) &&
+	       !mutate("recursive_array_waits");
+}
+
 /* Whether it would show if the subquery ran although no row needs it. EXISTS,
  * IN and ALL may stop a recursion that has no end; an array reads all of it. */
 static bool
 must_wait(const struct expr *e, void *arg)
 {
 	const struct sql_sub *sub = sql_sub_of(e);
-	unsigned harmless = SQL_READS_TABLE;
+	struct condition *c = arg;
+	unsigned traits = sub ? sql_query_traits(c->x, sub->query) &
+				    ~(unsigned)SQL_READS_TABLE
+			      : 0;
 
-	if (sub && sub->kind == SQL_SUB_ARRAY &&
-	    !mutate("recursive_array_waits"))
-		harmless |= SQL_RECURSES;
-	return sub && sql_query_traits(arg, sub->query) & ~harmless;
+	return traits &&
+	       !(traits == SQL_RECURSES && sub->kind == SQL_SUB_ARRAY &&
+		   may_recurse_ahead(c));
 }
 
 /* A few rows may never reach an arm, so its subquery waits for them. */
@@ -525,7 +557,8 @@ sql_run_arms_ahead(
 	if ((is_list(x, e) && !is_quantified(q, e, &c)) || x->explain ||
 	    (x->parent && (x->trial || sql_is_repeated(x) ||
 			      mutate("inner_arms_wait"))) ||
-	    !sql_has_subquery(e) || sql_expr_any(e, must_wait, x) ||
+	    !sql_has_subquery(e) ||
+	    sql_expr_any(e, must_wait, &(struct condition){x, q, e}) ||
 	    sql_selects_few(x, q))
 		return sql_run_ahead(x, e);
 	return arms_ahead(x, q, e, 0);

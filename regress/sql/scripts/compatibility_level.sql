@@ -101,3 +101,14 @@ set skaidb.compatibility_level = 10;
 create view row_as_text as select s.text from (select v.*::text from (values (1, 2)) v) s;
 reset skaidb.compatibility_level;
 table row_as_text;
+-- a recursion without an end does not run while no row needs it
+create table ring (id int primary key, up int, shown bool);
+insert into ring select g, 3 - g, true from generate_series(1, 2) g;
+set statement_timeout = '60s';
+select count(*) from ring where shown or id = any (array(
+    with recursive r (i) as (select 1 union all select up from ring, r where id = i) table r));
+set skaidb.compatibility_level = 11;
+select count(*) from ring where id > 0 or id = any (array(
+    with recursive r (i) as (select 1 union all select up from ring, r where id = i) table r));
+reset skaidb.compatibility_level;
+reset statement_timeout;

@@ -336,7 +336,7 @@ note_any(struct sql_key *k, struct sql_conj *conj)
 	    !ex_are_quantified(test->args[0], test->args[1]))
 		return false;
 	c = key_col(k, e->args[0]);
-	if (!c || !has_one_type(k, c) || ex_type_is_record(c->type) ||
+	if (!c || !sql_key_has_single_types(k) || ex_type_is_record(c->type) ||
 	    is_too_long(k, c, ex_array_open(array->u.con).n))
 		return false;
 	vs = ex_array_values(k->x->arena, array->u.con, &n);
@@ -372,7 +372,7 @@ note_equalities(struct sql_key *k, struct sql_conj *conj)
 	struct val first, *vs;
 
 	if (e->node != EX_OR || !(c = read_equality(k, e->args[0], &first)) ||
-	    !has_one_type(k, c))
+	    !sql_key_has_single_types(k))
 		return false;
 	vs = NEW_N(k->x->arena, struct val, e->n_args);
 	for (uint32_t i = 0; i < e->n_args; i++)

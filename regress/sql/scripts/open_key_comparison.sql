@@ -60,3 +60,11 @@ select count(*) from rounded where k = 0.1::float8 or k > 1;
 select count(*) from rounded where k in (select 0.1::float4 union all select 2::float4);
 explain (costs off) select * from rounded where k = 2::float8;
 reset skaidb.compatibility_level;
+
+-- An OR on one column must not turn the condition on a mixed one into a lookup.
+create table pair (primary key (a, b));
+insert into pair (a, b) values (1, 1);
+insert into pair (a, b) values (1, 1.0);
+set skaidb.compatibility_level = 11;
+select count(*) from pair where (a = 1 or a = 2) and b = 1;
+reset skaidb.compatibility_level;

@@ -187,6 +187,9 @@ points_fetch(struct scan *s)
 
 	if (n > SQL_POINTS_BATCH)
 		n = SQL_POINTS_BATCH;
+	if (n > s->spec->first_keys && s->spec->first_keys && !s->next &&
+	    !s->lock.strength && !mutate("limit_reads_whole_batch"))
+		n = s->spec->first_keys;
 	arena_reset(a);
 	/* Keys stand in key order; backwards they are taken from the end. */
 	keys = &s->access.keys[s->req.reverse ? left - n : s->next];

@@ -115,16 +115,10 @@ reads_only(const struct expr *e, uint32_t column)
 static bool
 suits_array(const struct expr *test)
 {
-	const char *op = test->node == EX_CALL && !test->u.func->stored
-			     ? sql_op_name(test->u.func)
-			     : NULL;
-	uint32_t type = op ? test->args[1]->type : 0;
-
-	return op && strcmp(op, "=") == 0 && reads_only(test->args[0], 0) &&
-	       reads_only(test->args[1], 1) && type != EX_TID &&
-	       ex_type_kind(type) == EX_KIND_BUILTIN &&
-	       !ex_type_is_record(type) && !ex_type_elem(type) &&
-	       ex_type_array(type);
+	return test->node == EX_CALL && test->n_args == 2 &&
+	       test->u.func == sql_array_equality(
+				   test->args[0]->type, test->args[1]->type) &&
+	       reads_only(test->args[0], 0) && reads_only(test->args[1], 1);
 }
 
 /* Returns false if the values fail or take too much memory. */
@@ -162,19 +156,14 @@ array_ahead(struct sql_exec *x, struct expr *e)
 {
 	struct sql_sub_state *s = sql_sub_state_of(x, sql_sub_of(e));
 	struct arena *a = x->arena;
-	struct expr **args;
 	struct val array;
 
 	if (sql_sub_load_rows(s, x) || !suits_array(s->test) ||
 	    mutate("subquery_is_no_array") || !collect_values(x, s, &array))
 		return e;
-	args = NEW_N(a, struct expr *, 5);
-	for (uint32_t i = 0; i < 2; i++)
-		args[3 + i] = ex_bound(a, i, s->test->args[i]->type, -1);
-	args[0] = sql_substitute(a, s->test->args[0], e->args);
-	args[1] = ex_const(a, array);
-	args[2] = ex_call(a, s->test->u.func, args + 3, 2);
-	return sql_fold_condition(x, ex_op(a, EX_ANY_OF, EX_BOOL, args, 3));
+	return sql_fold_condition(
+	    x, sql_equals_any(
+		   a, sql_substitute(a, s->test->args[0], e->args), array));
 }
 
 static bool

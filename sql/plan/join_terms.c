@@ -12,6 +12,7 @@
 #include "sql/plan/plan_int.h"
 #include "sql/plan/traits.h"
 #include "sql/rewrite/leakproof.h"
+#include "sql/routine/effects.h"
 
 /* ---- terms ---- */
 
@@ -159,7 +160,8 @@ sql_join_term(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 }
 
 /* Where the clock skips, two local times can be the same instant. So they are
- * told apart as instants. */
+ * told apart as instants. A cursor's reader may change the zone: as for any
+ * value that selects keys, the zone of the fetch that needs it counts. */
 struct expr *
 sql_distinct_side(struct sql_exec *x, const struct sql_query *q, struct expr *e,
     uint64_t inner)
@@ -173,7 +175,8 @@ sql_distinct_side(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 		return NULL;
 	if (t.written[SQL_OUTER]->type != EX_TIMESTAMPTZ)
 		return t.written[SQL_INNER];
-	return sql_settings_stay(x) && !mutate("local_times_lead_no_join")
+	return !(x->plan->effects & SQL_SETS_CONFIG) &&
+		       !mutate("local_times_lead_no_join")
 		   ? t.compared[SQL_INNER]
 		   : NULL;
 }

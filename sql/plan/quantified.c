@@ -1,10 +1,12 @@
 #include "sql/plan/quantified.h"
 
 #include "expr/array/array.h"
+#include "expr/op.h"
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/keymap.h"
 #include "expr/quantifier.h"
 #include "expr/scalar/integer.h"
+#include "expr/scalar/tid.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
 
@@ -81,4 +83,34 @@ sql_quantified_array(struct arena *a, struct expr *e)
 	while (ex_array_next(&array, &v))
 		sql_quantified_add(&c, v);
 	return sql_quantified_end(a, &c, e->args[0]);
+}
+
+const struct ex_func *
+sql_array_equality(uint32_t left, uint32_t right)
+{
+	const struct ex_op *op = ex_op_exact(STR("="), left, right);
+	const struct ex_func *f = op ? ex_func(op->func) : NULL;
+
+	return f && f->strict && sql_op_name(f) && right != EX_TID &&
+		       ex_type_kind(right) == EX_KIND_BUILTIN &&
+		       !ex_type_is_record(right) && !ex_type_elem(right) &&
+		       ex_type_array(right)
+		   ? f
+		   : NULL;
+}
+
+struct expr *
+sql_equals_any(struct arena *a, struct expr *left, struct val array)
+{
+	uint32_t right = ex_type_elem(array.type);
+	const struct ex_func *f = sql_array_equality(left->type, right);
+	struct expr **args = NEW_N(a, struct expr *, 5);
+
+	ASSERT(f);
+	args[3] = ex_bound(a, 0, left->type, -1);
+	args[4] = ex_bound(a, 1, right, -1);
+	args[0] = left;
+	args[1] = ex_const(a, array);
+	args[2] = ex_call(a, f, args + 3, 2);
+	return ex_op(a, EX_ANY_OF, EX_BOOL, args, 3);
 }

@@ -22,4 +22,11 @@ struct expr *sql_quantified_end(
 /* Reduces an EX_ANY_OF or EX_ALL_OF over a constant array, or returns e. */
 struct expr *sql_quantified_array(struct arena *a, struct expr *e);
 
+/* Returns the built-in `left = right` if an array can hold the values of its
+ * right side; else NULL. */
+const struct ex_func *sql_array_equality(uint32_t left, uint32_t right);
+/* Returns `left = ANY (array)`, for types that have such an equality. */
+struct expr *sql_equals_any(
+    struct arena *a, struct expr *left, struct val array);
+
 #endif

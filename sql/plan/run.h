@@ -50,7 +50,8 @@ struct sql_exec {
 	struct map *cascaded;
 	bool batched; /* an inserted row has waited for later ones */
 	const struct sql_services *services;
-	uint8_t *traits;         /* traits.c; only in the outermost run */
+	uint8_t *traits; /* traits.c; only in the outermost run */
+	struct sql_sample_trials *sample_trials; /* likewise */
 	struct sql_meter *meter; /* exec/meter.h; NULL without ANALYZE */
 	/* What pruning has left of the only table of the plan's query; or NULL.
 	 */

@@ -6,6 +6,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/map.h"
+#include "base/mutate.h"
 #include "expr/op.h"
 #include "sql/plan/plan_int.h"
 #include "sql/rewrite/leakproof.h"
@@ -16,11 +18,26 @@
 #define HITS_ENOUGH 16u
 /* A prime above any sample's size. Steps of it visit each row once. */
 #define STRIDE 1000003u
+/* The outcomes that a statement keeps. */
+#define OUTCOMES_MAX 64u
+
+/* The planner asks for the same estimate in each plan that it compares. */
+struct outcome {
+	uint32_t tried, hits;
+	double distinct; /* 0: no value was repeated */
+};
+
+/* A copy of the run may have a shorter-lived arena, so this names its own. */
+struct sql_sample_trials {
+	struct arena *arena;
+	struct map *outcomes;
+};
 
 struct trial {
 	struct sql_profile *p;
 	uint32_t nodes, width;
 	struct {
+		uint32_t id;
 		uint32_t at; /* in the base row */
 		const struct val *sample;
 	} columns[NODES_MAX];
@@ -69,11 +86,12 @@ may_call(const struct expr *e)
 static bool
 add_column(struct trial *t, const struct expr *e)
 {
-	const struct sql_column_statistics *c =
-	    sql_profile_column(t->p, sql_subject_of(t->p->rel, e).column);
+	uint32_t id = sql_subject_of(t->p->rel, e).column;
+	const struct sql_column_statistics *c = sql_profile_column(t->p, id);
 
 	if (!c || !c->sample || c->values.type != e->type)
 		return false;
+	t->columns[t->n_columns].id = id;
 	t->columns[t->n_columns].at = e->u.col;
 	t->columns[t->n_columns++].sample = c->sample;
 	if (e->u.col >= t->width)
@@ -118,6 +136,39 @@ trial_open(struct trial *t, struct sql_profile *p, const struct expr *e)
 	return true;
 }
 
+/* Returns the statement's earlier outcome of a trial, or an empty one. Only an
+ * expression that can be encoded is recognized. */
+static struct outcome *
+outcome_of(const struct trial *t, const struct expr *e, bool counts_values)
+{
+	struct sql_exec *top = sql_home(t->p->x, NULL);
+	struct sql_sample_trials *all = top->sample_trials;
+	struct outcome *o;
+	struct buf key;
+
+	if (!ex_can_travel(e) || mutate("sample_is_tried_again"))
+		return NEW(t->arena, struct outcome);
+	buf_init(&key, t->arena);
+	buf_u8(&key, counts_values);
+	buf_varint(&key, t->p->described->id);
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		buf_varint(&key, t->columns[i].id);
+	ex_encode(&key, e);
+	if (!all) {
+		all = top->sample_trials =
+		    NEW(top->arena, struct sql_sample_trials);
+		*all =
+		    (struct sql_sample_trials){top->arena, map_new(top->arena)};
+	}
+	if ((o = map_get(all->outcomes, buf_view(&key))))
+		return o;
+	if (map_count(all->outcomes) == OUTCOMES_MAX)
+		return NEW(t->arena, struct outcome);
+	o = NEW(all->arena, struct outcome);
+	map_put(all->outcomes, buf_view(&key), o);
+	return o;
+}
+
 /* Returns whether e has a value in the i-th row that is tried. */
 static bool
 evaluate(struct trial *t, const struct expr *e, uint32_t i, struct val *out)
@@ -137,16 +188,18 @@ bool
 sql_trial_fraction(
     struct sql_profile *p, const struct expr *e, double *fraction)
 {
-	uint32_t tried = 0, hits = 0;
+	struct outcome *o;
 	struct trial t;
 	struct val v;
 
 	if (!trial_open(&t, p, e))
 		return false;
-	for (; tried < t.n && hits < HITS_ENOUGH; tried++)
-		hits += evaluate(&t, e, tried, &v) && v.u.b;
+	o = outcome_of(&t, e, false);
+	for (; o->tried < t.n && o->hits < HITS_ENOUGH; o->tried++)
+		o->hits += evaluate(&t, e, o->tried, &v) && v.u.b;
+	*fraction = o->hits ? o->hits / (o->tried + 0.5)
+			    : fmin(*fraction, 0.5 / o->tried);
 	arena_free(t.arena);
-	*fraction = hits ? hits / (tried + 0.5) : fmin(*fraction, 0.5 / tried);
 	return true;
 }
 
@@ -158,22 +211,16 @@ by_value(const void *left, const void *right)
 	return ex_type(x->type)->cmp(*x, *y);
 }
 
-bool
-sql_trial_distinct(
-    struct sql_profile *p, const struct expr *e, double *distinct)
+/* Returns 0 if no value is repeated. */
+static double
+count_values(struct trial *t, const struct expr *e)
 {
+	struct val *values = NEW_N(t->arena, struct val, t->n);
 	double seen = 0, once = 0, twice = 0;
-	struct val *values;
-	struct trial t;
 	uint32_t n = 0;
 
-	if (!ex_type(e->type) || !ex_type(e->type)->cmp ||
-	    ex_type_elem(e->type) || ex_type_is_record(e->type) ||
-	    !trial_open(&t, p, e))
-		return false;
-	values = NEW_N(t.arena, struct val, t.n);
-	for (uint32_t i = 0; i < t.n; i++)
-		n += evaluate(&t, e, i, &values[n]);
+	for (uint32_t i = 0; i < t->n; i++)
+		n += evaluate(t, e, i, &values[n]);
 	qsort(values, n, sizeof *values, by_value);
 	for (uint32_t i = 0, run; i < n; i += run) {
 		for (run = 1;
@@ -183,10 +230,27 @@ sql_trial_distinct(
 		once += run == 1;
 		twice += run == 2;
 	}
-	arena_free(t.arena);
-	if (once >= n)
-		return false;
 	/* The bias-corrected Chao1 estimator. */
-	*distinct = seen + once * (once - 1) / (2 * (twice + 1));
-	return true;
+	return once >= n ? 0 : seen + once * (once - 1) / (2 * (twice + 1));
+}
+
+bool
+sql_trial_distinct(
+    struct sql_profile *p, const struct expr *e, double *distinct)
+{
+	struct outcome *o;
+	struct trial t;
+	bool repeats;
+
+	if (!ex_type(e->type) || !ex_type(e->type)->cmp ||
+	    ex_type_elem(e->type) || ex_type_is_record(e->type) ||
+	    !trial_open(&t, p, e))
+		return false;
+	o = outcome_of(&t, e, true);
+	if (o->tried < t.n)
+		*o = (struct outcome){t.n, .distinct = count_values(&t, e)};
+	if ((repeats = o->distinct > 0))
+		*distinct = o->distinct;
+	arena_free(t.arena);
+	return repeats;
 }

@@ -21,6 +21,9 @@
 #include "sql/plan/time_zone.h"
 #include "sql/rewrite/replace.h"
 
+/* Under a limit, the first request allows for so many keys without a row. */
+#define FIRST_KEYS_SPARE 128u
+
 static struct sql_scan_spec *
 scan_of(const struct sql_plan_node *n)
 {
@@ -478,6 +481,8 @@ sql_scan_limit(struct sql_plan_node *n, uint64_t limit)
 
 	if (!s->residual && !s->access.points)
 		s->req.limit = limit;
+	else if (!s->residual && limit && limit < SQL_POINTS_BATCH / 2)
+		s->first_keys = 2 * (uint32_t)limit + FIRST_KEYS_SPARE;
 }
 
 const struct sql_key *

@@ -21,6 +21,7 @@ struct sql_scan_spec {
 	bool may_repeat;       /* the source may return a row twice */
 	bool counted;          /* its rows are only counted */
 	uint64_t offset;       /* first rows that are omitted */
+	uint32_t first_keys;   /* of the first request for points; 0: a batch */
 	/* Of a Tid Scan: where ctid is among the columns, from 1, and
 	 * `residual` for a row that has the ctid that it was looked up by. */
 	uint32_t ctid;

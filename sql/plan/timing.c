@@ -1,5 +1,6 @@
 #include "sql/plan/timing.h"
 
+#include "base/mutate.h"
 #include "expr/fold.h"
 #include "expr/sample/table_sample.h"
 #include "sql/bind/match.h"
@@ -130,7 +131,9 @@ sql_compute_early(struct sql_exec *x, const struct sql_query *q, struct expr *e)
 	       sql_is_call_of(e, EX_FN_IN_SAMPLE) ||
 	       sql_is_call_of(e, EX_FN_IN_BLOCK_SAMPLE) ||
 	       sql_expr_any(e, compares_key, &o);
-	if (!observed || (once && !wants_no_rows(x, q)))
+	if (!observed && once && !mutate("cursor_arms_wait"))
+		e = x->services->run_arms_ahead(x, q, e);
+	else if (!observed || (once && !wants_no_rows(x, q)))
 		e = x->services->run_ahead(x, e);
 	return varies && (once || reads_input_at_once(o)) ? sql_fold_now(x, e)
 							  : e;

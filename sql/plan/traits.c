@@ -1,5 +1,8 @@
 /* Finds what a part of a bound statement does, and what it depends on. */
 #include "sql/plan/traits.h"
+#include "base/mutate.h"
+#include "expr/fold.h"
+#include "expr/property.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/methods.h"
 #include "sql/rewrite/walk.h"
@@ -234,13 +237,19 @@ sql_settings_stay(const struct sql_exec *x)
 	return !(x->plan->effects & (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG));
 }
 
-bool
-sql_may_run_ahead(const struct sql_exec *x)
+static bool
+may_read_ahead(const struct sql_exec *x)
 {
 	const struct sql_plan *p = x->plan;
 
 	return p->nested.n_slots && !p->nested.n_searches && !x->explain &&
-	       x->src && !x->src->stepwise && sql_settings_stay(x);
+	       x->src && !x->src->stepwise;
+}
+
+bool
+sql_may_run_ahead(const struct sql_exec *x)
+{
+	return may_read_ahead(x) && sql_settings_stay(x);
 }
 
 bool
@@ -248,4 +257,35 @@ sql_may_prefetch(const struct sql_exec *x)
 {
 	return x->trial || (sql_may_run_ahead(x) &&
 			       !(x->env->disabled & SQL_METHOD_MATERIAL));
+}
+
+static bool
+may_read_setting(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL &&
+	       (sql_sub_of(e) || ex_may_read_settings(e->u.func));
+}
+
+static void
+note_setting_rel(struct sql_walk *w, const struct sql_rel *r)
+{
+	if (r->kind == SQL_REL_QUERY)
+		sql_walk_query(w, r->query);
+	else if (r->kind == SQL_REL_CTE || r->virtual)
+		w->matched = true;
+}
+
+bool
+sql_may_prefetch_query(const struct sql_exec *x, const struct sql_query *q)
+{
+	struct sql_walk w = {.expr = may_read_setting, .rel = note_setting_rel};
+
+	if (sql_may_prefetch(x))
+		return true;
+	if (!may_read_ahead(x) || x->env->disabled & SQL_METHOD_MATERIAL ||
+	    mutate("cursor_exists_is_no_list"))
+		return false;
+	sql_walk_query(&w, q);
+	return !w.matched;
 }

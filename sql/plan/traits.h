@@ -34,5 +34,8 @@ bool sql_settings_stay(const struct sql_exec *x);
 bool sql_may_run_ahead(const struct sql_exec *x);
 /* Whether it also may batch them. */
 bool sql_may_prefetch(const struct sql_exec *x);
+/* As sql_may_prefetch, but parameters may change if q reads none. */
+bool sql_may_prefetch_query(
+    const struct sql_exec *x, const struct sql_query *q);
 
 #endif

@@ -3,13 +3,17 @@
 #include <math.h>
 
 #include "base/mutate.h"
+#include "expr/array/array.h"
 #include "sql/exec/batch/batch_int.h"
 #include "sql/exec/key_set.h"
 #include "sql/exec/row_key.h"
 #include "sql/plan/estimate.h"
+#include "sql/plan/fallible.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/path.h"
+#include "sql/plan/plan_int.h"
+#include "sql/plan/quantified.h"
 #include "sql/plan/subquery.h"
 
 #define COST_RUN  (4 * SQL_COST_ROW_SENT) /* of one trial in a batch */
@@ -31,8 +35,12 @@ struct sql_hashed_exists {
 	uint32_t number;        /* of the subquery */
 	struct sql_query query; /* returns the keys */
 	uint32_t *captures;     /* by key: the value that it equals */
-	double cost;            /* of the query */
-	double run_cost;        /* of one run in a batch */
+	/* By key: the captured value as it is compared, if the key's hash does
+	 * not serve that comparison. Only an array can list such keys. */
+	const struct expr **unhashed;
+	bool has_unhashed;
+	double cost;     /* of the query */
+	double run_cost; /* of one run in a batch */
 	bool priced, failed;
 	struct sql_key_set *set;
 	bool listed;
@@ -41,23 +49,48 @@ struct sql_hashed_exists {
 	uint32_t n_list;
 };
 
+static bool
+is_capture(const struct expr *e, const struct sql_boundary *b, uint32_t i)
+{
+	return e && e->node == EX_PARAM && e->u.param == b->captures[i].slot;
+}
+
+/* Whether e is a built-in equality whose side `at` may be the left of ANY. */
+static bool
+suits_array(const struct expr *e, uint32_t at)
+{
+	return e->node == EX_CALL && e->n_args == 2 && !sql_expr_volatile(e) &&
+	       e->u.func ==
+		   sql_array_equality(e->args[0]->type, e->args[1]->type) &&
+	       sql_array_equality(e->args[at]->type, e->args[!at]->type) &&
+	       (e->args[at]->node == EX_PARAM ||
+		   !sql_node_may_fail(e->args[at])) &&
+	       !mutate("exists_is_no_array");
+}
+
 /* Makes an output of the inner side of `inner = captured value`. */
 static bool
 take_key(struct sql_hashed_exists *h, const struct sql_boundary *b,
     const struct expr *e)
 {
-	for (uint32_t i = 0; i < 2 * b->n_captures && sql_is_hashable(e); i++) {
-		const struct expr *outer = e->args[i % 2];
+	for (uint32_t i = 0; i < 2 * b->n_captures && e->n_args == 2; i++) {
+		const struct expr *outer = e->args[i % 2], *bare = outer;
 		struct expr *inner = e->args[!(i % 2)];
 
 		/* varchar is compared as text. */
 		if (outer->node == EX_TYPMOD && outer->type == EX_TEXT &&
 		    outer->args[0]->type == EX_VARCHAR)
-			outer = outer->args[0];
-		if (outer->node != EX_PARAM ||
-		    outer->u.param != b->captures[i / 2].slot ||
+			bare = outer->args[0];
+		if ((!is_capture(bare, b, i / 2) &&
+			!is_capture(sql_behind_cast(outer), b, i / 2)) ||
 		    sql_expr_varies(h->home, inner))
 			continue;
+		if (!sql_is_hashable(e) || !is_capture(bare, b, i / 2)) {
+			if (!suits_array(e, i % 2))
+				return false;
+			h->unhashed[h->query.n_outs] = outer;
+			h->has_unhashed = true;
+		}
 		h->captures[h->query.n_outs] = i / 2;
 		h->query.outs[h->query.n_outs++].expr = inner;
 		return true;
@@ -71,8 +104,8 @@ is_eligible(struct sql_exec *home, const struct sql_sub *sub)
 	struct sql_query q = *sub->query;
 
 	if (sub->kind != SQL_SUB_EXISTS || home->trial ||
-	    sub->boundary->volatile_ || !sql_may_prefetch(home) || !q.from ||
-	    !q.where || sql_query_traits(home, &q) & ~(unsigned)SQL_READS_TABLE)
+	    sub->boundary->volatile_ || !q.from || !q.where ||
+	    sql_query_traits(home, &q) & ~(unsigned)SQL_READS_TABLE)
 		return false;
 	if (q.limit && !sql_expr_varies(home, q.limit)) {
 		const struct expr *n = sql_fold(home, q.limit);
@@ -96,8 +129,12 @@ reads_only_tables(const struct sql_query *q)
 struct sql_hashed_exists *
 sql_hashed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
 {
-	return reads_only_tables(sub->query) ? sql_listed_exists_new(home, sub)
-					     : NULL;
+	struct sql_hashed_exists *h =
+	    sql_may_prefetch(home) && reads_only_tables(sub->query)
+		? sql_listed_exists_new(home, sub)
+		: NULL;
+
+	return h && !h->has_unhashed ? h : NULL;
 }
 
 struct sql_hashed_exists *
@@ -114,6 +151,7 @@ sql_listed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
 	h->home = home;
 	h->number = sub->number;
 	h->captures = NEW_N(home->arena, uint32_t, n);
+	h->unhashed = NEW_N(home->arena, const struct expr *, n);
 	h->query = *sub->query;
 	h->query.where = h->query.limit = NULL;
 	h->query.outs = NEW_N(home->arena, struct sql_out, n);
@@ -128,7 +166,9 @@ sql_listed_exists_new(struct sql_exec *home, const struct sql_sub *sub)
 			return NULL;
 	}
 	h->query.n_visible = h->query.n_outs;
-	return h->query.n_outs ? h : NULL;
+	return h->query.n_outs && sql_may_prefetch_query(home, &h->query)
+		   ? h
+		   : NULL;
 }
 
 /* Returns the cost of the full scans that a batch needs; 0 if an index serves
@@ -386,6 +426,30 @@ list_of_key(
 		     : ex_const(a, val_bool(false));
 }
 
+/* Returns NULL if the array is too large. */
+static struct expr *
+array_of_key(
+    const struct sql_hashed_exists *h, uint32_t key, struct expr *column)
+{
+	const struct expr *written = h->unhashed[key];
+	struct arena *a = h->home->arena;
+	struct expr *left = column;
+	struct ex_array_builder b;
+	struct val array;
+
+	if (written->node != EX_PARAM) {
+		left = arena_dup(a, written, sizeof *written);
+		left->args = arena_dup(a, &column, sizeof column);
+	}
+	ex_array_begin(&b, a, h->query.outs[key].expr->type);
+	for (uint32_t i = 0; i < h->n_list; i++)
+		if (ex_array_add(&b, h->list[i][key]))
+			return NULL;
+	return ex_array_finish(&b, a, NULL, &array)
+		   ? NULL
+		   : sql_equals_any(a, left, array);
+}
+
 /* Returns the table of a column that is worth a list, or NULL. */
 static const struct sql_rel *
 filtered_table(
@@ -423,12 +487,17 @@ sql_exists_as_list(struct sql_hashed_exists *h, struct sql_exec *x,
 	for (uint32_t i = 0; i < h->query.n_outs; i++) {
 		struct expr *column = call->args[h->captures[i]];
 		const struct sql_rel *r = filtered_table(x, q, column);
+		struct expr *list;
 
 		if (r && !h->listed)
 			read_list(h, allowance_of(x, q, r, column));
-		if (r && h->has_list)
-			sql_operands_add(x->arena, &all,
-			    sql_fold_condition(x, list_of_key(h, i, column)));
+		if (!r || !h->has_list)
+			continue;
+		list =
+		    (h->unhashed[i] ? array_of_key : list_of_key)(h, i, column);
+		if (list)
+			sql_operands_add(
+			    x->arena, &all, sql_fold_condition(x, list));
 	}
 	if (all.n && h->query.n_outs > 1)
 		sql_operands_add(x->arena, &all, call);

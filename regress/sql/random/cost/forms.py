@@ -61,6 +61,8 @@ FORMS = {
     "prepared": """prepare p (int) as select id + $1 from item where {};
                    execute p (1)""".format,
     "cursor": "declare c cursor for select id from item where {}; fetch all c".format,
+    "locking cursor": """declare c cursor for select id from item where {} for update;
+                         fetch all c""".format,
     "routine": lambda where: in_routine(
         "s int", f"select sum(amount) into s from item where {where};"),
     "loop": lambda where: in_routine(

@@ -58,6 +58,20 @@ replaces_committed(const struct gw_row_change *c)
 	return c && (c->cond == GW_IF_STAMP || c->cond == GW_IF_ANY);
 }
 
+/* Whether w, whose departure has been noted, takes the committed row from its
+ * key. That is the first one to leave it. */
+static bool
+takes_committed(const struct gw_overlay *o, const struct sql_write *w,
+    const struct gw_row_change *c)
+{
+	const struct gw_departure *first =
+	    gw_overlay_departure(o, w->table->id, w->key, 0);
+
+	return replaces_committed(c) &&
+	       !(first &&
+		   gw_overlay_departure(o, w->table->id, w->key, first->time));
+}
+
 /* Records that w takes a row from its key. *origin remains 0 unless the row has
  * a record afterwards. */
 static struct err *
@@ -79,7 +93,7 @@ depart(struct gw_overlay_source *os, struct arena *a, const struct sql_write *w,
 		if (!moves(w))
 			return NULL;
 		/* No other transaction knows a row that this one inserted. */
-		if (!replaces_committed(c))
+		if (!takes_committed(o, w, c))
 			return NULL;
 		f.version = c->stamp;
 	}
@@ -90,8 +104,6 @@ depart(struct gw_overlay_source *os, struct arena *a, const struct sql_write *w,
 
 		if (before.origin != f.origin)
 			return put_record(os, a, key, &unknown);
-		if (!arrived) /* The committed row has left this key before. */
-			return NULL;
 		f.version = before.version;
 	}
 	f.key = w->moves_to;

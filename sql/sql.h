@@ -61,9 +61,12 @@ struct sql_env {
 	const uint16_t *formats;
 	uint32_t n_formats;
 	/* WHERE CURRENT OF: the primary key of the cursor's current row of t.
-	 * It is called with ex->arg. NULL: there are no cursors. */
+	 * It may lock the row: FOR UPDATE if `excludes_sharers`, and else FOR
+	 * NO KEY UPDATE. It is called with ex->arg. NULL: there are no cursors.
+	 */
 	struct err *(*current_of)(void *arg, struct arena *a,
-	    const char *cursor, const struct cl_table *t, struct str *key);
+	    const char *cursor, const struct cl_table *t, bool excludes_sharers,
+	    struct str *key);
 	/* Whether the client may use the objects of another database, apart
 	 * from privileges. It is called with ex->arg. NULL: it may. */
 	struct err *(*may_visit)(

@@ -204,19 +204,21 @@ await_row(const struct round *r, const struct gw_proposal *p,
 	for (uint32_t i = 0; i < p->msg.n_writes; i++) {
 		struct gw_batch_row *row = row_of(r, &rows[i]);
 		struct cl_cond cond = {row->cond, p->msg.writes[i].key, 0};
-		bool taken = false;
+		bool fails = false;
 
 		if (row->compares || !str_eq(cond.key, p->answer->rows->key))
 			continue;
 		TRY(gw_awaited_find_duplicate(r->awaited, p->answer,
 		    &(struct gw_part){.conds = &cond, .n_conds = 1}, 1,
-		    &taken));
-		if (!taken)
-			break;
-		row->state = GW_ROW_FALSE;
+		    &fails));
+		if (!fails)
+			TRY(gw_awaited_add(r->awaited, p->answer,
+			    row->cond == CL_COND_STAMP ? &fails : NULL));
+		if (fails)
+			row->state = GW_ROW_FALSE;
 		return NULL;
 	}
-	return gw_awaited_add(r->awaited, p->answer);
+	return gw_awaited_add(r->awaited, p->answer, NULL);
 }
 
 static struct err *

@@ -219,7 +219,7 @@ await_holder(struct finding *f, const struct cl_proposed *held)
 	waiter.catalog = gw_catalog_now(waiter.worker->catalog);
 	cl_catalog_keep(
 	    cl_catalog_ref(gw_catalog_now(waiter.worker->catalog)), f->round);
-	e = gw_rowlocks_await(&waiter, f->round, held);
+	e = gw_rowlocks_await(&waiter, f->round, held, NULL);
 	gw_rowlocks_back(locks, f->savepoint);
 	f->savepoint = gw_rowlocks_savepoint(locks);
 	f->stmt->stale = waiter.stale;

@@ -133,6 +133,30 @@ gw_get_check_first(const struct gw_get *all, size_t n)
 	return NULL;
 }
 
+/* PostgreSQL takes the rows in turn, and asks for no lock on one that has
+ * changed. A program of release 0.5.0 may expect only 55P03. */
+struct err *
+gw_get_check_refused(const struct gw_get *all)
+{
+	const struct sql_lock_req *lock = &all->what->lock;
+	struct sql_get_req what = {.table = all->what->table,
+	    .lock = {.strength = lock->strength, .wait = SQL_ROW_PEEK}};
+	struct sql_source *src = &all->src->base;
+	struct gw_get g = *all;
+
+	if (!lock->awaits_table || lock->strength == SQL_ROW_KEY_SHARE ||
+	    !g.what->in_snapshot || !must_compare(&g))
+		return NULL;
+	if (g.n > 1)
+		TRY(gw_source_get(
+		    src, g.arena, &what, g.keys, g.n - 1, g.rows, g.found));
+	for (g.n = 1; g.n < all->n && g.found[g.n - 1];)
+		g.n++;
+	what.lock = (struct sql_lock_req){0};
+	TRY(gw_source_get(src, g.arena, &what, g.keys, g.n, g.rows, g.found));
+	return compare_with_snapshot(&g);
+}
+
 struct err *
 gw_get_compare(const struct gw_get *g)
 {

@@ -836,47 +836,60 @@ get_all(struct gw_get *g)
 	return e;
 }
 
+/* Releases the unwanted ones of the locks that g has taken since the savepoint.
+ * A node releases only by savepoint, so `get` then locks the other keys again.
+ */
+static struct err *
+unlock_some(const struct gw_get *g, uint32_t savepoint,
+    bool (*is_unwanted)(const struct gw_get *g, size_t i),
+    struct err *(*get)(struct gw_get *g))
+{
+	struct gw_get rest = {
+	    g->src, g->arena, g->what, .locks = g->locks, .busy = g->busy};
+	struct str *keys;
+	size_t *at, n = 0;
+
+	while (n < g->n && !is_unwanted(g, n))
+		n++;
+	if (n == g->n)
+		return NULL;
+	rest.keys = keys = NEW_N(g->arena, struct str, g->n);
+	rest.rows = NEW_N(g->arena, struct sql_row, g->n);
+	rest.found = NEW_N(g->arena, bool, g->n);
+	at = NEW_N(g->arena, size_t, g->n);
+	for (size_t i = 0; i < g->n; i++)
+		if (!is_unwanted(g, i)) {
+			at[rest.n] = i;
+			keys[rest.n++] = g->keys[i];
+		}
+	rest.left = rest.n;
+	gw_rowlocks_back(g->locks, savepoint);
+	if (rest.n)
+		TRY(get(&rest));
+	for (size_t i = 0; i < rest.n; i++) {
+		g->rows[at[i]] = rest.rows[i];
+		g->found[at[i]] = rest.found[i];
+	}
+	return NULL;
+}
+
 static bool
 is_replaced(const struct gw_get *g, size_t i)
 {
 	return g->found[i] && g->rows[i].occupant == CL_OCCUPANT_OTHER;
 }
 
-/* As get_all, but leaves a key unlocked that has passed to another row. A node
- * releases only by savepoint, so the other keys are then locked again. */
+/* As get_all, but leaves a key unlocked that has passed to another row. */
 static struct err *
 get_own_rows(struct gw_get *g)
 {
-	struct gw_get rest = *g;
 	uint32_t before;
-	struct str *keys;
-	size_t n = 0;
 
 	if (!gw_get_keeps_locks(g) || !occupied_at(g))
 		return get_all(g);
 	before = gw_rowlocks_savepoint(g->locks);
 	TRY(get_all(g));
-	while (n < g->n && !is_replaced(g, n))
-		n++;
-	if (n == g->n)
-		return NULL;
-	gw_rowlocks_back(g->locks, before);
-	rest.keys = keys = NEW_N(g->arena, struct str, g->n);
-	rest.rows = NEW_N(g->arena, struct sql_row, g->n);
-	rest.found = NEW_N(g->arena, bool, g->n);
-	n = 0;
-	for (size_t i = 0; i < g->n; i++)
-		if (!is_replaced(g, i))
-			keys[n++] = g->keys[i];
-	rest.n = rest.left = n;
-	if (n)
-		TRY(get_own_rows(&rest));
-	for (size_t i = g->n; i-- > 0;)
-		if (!is_replaced(g, i)) {
-			g->rows[i] = rest.rows[--n];
-			g->found[i] = rest.found[n];
-		}
-	return NULL;
+	return unlock_some(g, before, is_replaced, get_own_rows);
 }
 
 struct placed {
@@ -970,6 +983,44 @@ get_in_key_order(const struct gw_get *all)
 		all->found[order[i].at] = k.sorted.found[i];
 	}
 	return NULL;
+}
+
+static struct err *
+get_compared(struct gw_get *g)
+{
+	bool waits = g->what->lock.wait == SQL_ROW_WAIT ||
+		     g->what->lock.wait == SQL_ROW_THERE;
+	struct err *e = g->locks && waits && g->n > 1 && !g->busy
+			    ? get_in_key_order(g)
+			    : get_own_rows(g);
+
+	if (err_is(e, ERRCODE_LOCK_NOT_AVAILABLE) && g->blocked_us &&
+	    refuses_waits(g))
+		TRY(gw_get_check_refused(g));
+	return e ? e : gw_get_compare(g);
+}
+
+static bool
+is_unseen(const struct gw_get *g, size_t i)
+{
+	return !g->found[i] &&
+	       gw_rowlocks_granted(g->locks, g->what->table->id, g->keys[i]);
+}
+
+/* As get_compared, but leaves a row unlocked that the block's snapshot lacks.
+ */
+static struct err *
+get_visible_rows(struct gw_get *g)
+{
+	const struct gw_snapshot *snap = g->src->stmt->snapshot;
+	uint32_t before;
+
+	if (!g->locks || g->what->lock.wait != SQL_ROW_THERE ||
+	    !g->what->in_snapshot || !snap || !snap->lasting)
+		return get_compared(g);
+	before = gw_rowlocks_savepoint(g->locks);
+	TRY(get_compared(g));
+	return unlock_some(g, before, is_unseen, get_visible_rows);
 }
 
 static bool
@@ -1072,7 +1123,5 @@ gw_source_get(struct sql_source *s, struct arena *a,
 		TRY(gw_early_rows_fetch(src, a, &what->read));
 	if (!g.locks && n)
 		TRY(choose_snapshot(&g));
-	TRY(g.locks && waits && n > 1 && !g.busy ? get_in_key_order(&g)
-						 : get_own_rows(&g));
-	return gw_get_compare(&g);
+	return get_visible_rows(&g);
 }

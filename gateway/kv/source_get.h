@@ -41,11 +41,13 @@ gw_get_keeps_locks(const struct gw_get *g)
 	       g->what->lock.wait != SQL_ROW_AWAIT;
 }
 
-/* These three may yield. They return 40001 for a row that has changed since the
+/* These four may yield. They return 40001 for a row that has changed since the
  * snapshot of a block. The first one completes a get that has all its rows. */
 struct err *gw_get_compare(const struct gw_get *g);
 /* Follows a refusal of the only row. Ends the get if the snapshot lacks it. */
 struct err *gw_get_check_awaited(struct gw_get *g);
+/* Follows a refusal of NOWAIT. */
+struct err *gw_get_check_refused(const struct gw_get *all);
 /* Precedes the wait for a row that comes after the first n. */
 struct err *gw_get_check_first(const struct gw_get *all, size_t n);
 

@@ -308,6 +308,19 @@ attempt(struct gw_stmt *s, struct arena *a, struct gw_transact *c,
 		send_request(s, a, &what, c);
 }
 
+/* Whether the write requires a version of the held row. */
+static bool
+has_read_held(const struct gw_transact *c)
+{
+	for (const struct gw_part *p = c->parts;
+	     !c->slice && p < c->parts + c->n_parts; p++)
+		for (uint32_t i = 0; i < p->n_conds; i++)
+			if (p->conds[i].kind == CL_COND_STAMP &&
+			    str_eq(p->conds[i].key, c->held->rows->key))
+				return true;
+	return false;
+}
+
 /* Nothing was done, since a session has one of the rows. Nodes know whose locks
  * the statement has by the age of its transaction. */
 static bool
@@ -324,12 +337,13 @@ await_row(struct gw_awaited *w, struct gw_transact *c)
 	c->err = violates || c->slice ? NULL
 				      : gw_awaited_find_duplicate(w, c->held,
 					    c->parts, c->n_parts, &violates);
+	if (!violates && !c->err)
+		c->err = gw_awaited_add(
+		    w, c->held, has_read_held(c) ? &violates : NULL);
 	if (violates && !c->err) {
 		end_violated(c);
 		return false;
 	}
-	if (!c->err)
-		c->err = gw_awaited_add(w, c->held);
 	if (s->locks)
 		c->age = gw_rowlocks_age(s->locks);
 	return !c->err;

@@ -146,7 +146,7 @@ gw_awaited_find_duplicate(struct gw_awaited *w, const struct cl_proposed *held,
 }
 
 struct err *
-gw_awaited_add(struct gw_awaited *w, const struct cl_proposed *held)
+gw_awaited_add(struct gw_awaited *w, const struct cl_proposed *held, bool *gone)
 {
 	struct gw_stmt *s = w->stmt;
 	struct str key = held->rows->key;
@@ -157,7 +157,7 @@ gw_awaited_add(struct gw_awaited *w, const struct cl_proposed *held)
 	if (key.len < CL_KEY_PREFIX ||
 	    !cl_catalog_table(s->catalog, cur_be32(&table)) ||
 	    !gw_rowlocks_of(s))
-		return gw_rowlocks_await(s, w->arena, held);
+		return gw_rowlocks_await(s, w->arena, held, NULL);
 	back_off(w, key);
 	w->waits++;
 	at = w->n;
@@ -175,7 +175,8 @@ gw_awaited_add(struct gw_awaited *w, const struct cl_proposed *held)
 		    .failed = r->lock, .rows = &r->row, .n_rows = 1};
 
 		r->savepoint = gw_rowlocks_savepoint(s->locks);
-		TRY(gw_rowlocks_await(s, w->arena, &one));
+		TRY(gw_rowlocks_await(
+		    s, w->arena, &one, r == &w->rows[at] ? gone : NULL));
 	}
 	return NULL;
 }

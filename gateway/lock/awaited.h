@@ -28,7 +28,7 @@ struct err *gw_awaited_find_duplicate(struct gw_awaited *w,
     bool *taken);
 /* As gw_rowlocks_await. At least the higher rows are unlocked first. */
 struct err *gw_awaited_add(
-    struct gw_awaited *w, const struct cl_proposed *held);
+    struct gw_awaited *w, const struct cl_proposed *held, bool *gone);
 /* Unlocks the rows, before a statement goes on to lock others. Yields. */
 void gw_awaited_release(struct gw_awaited *w);
 

@@ -775,12 +775,13 @@ gw_rowlocks_await_sequence(
 }
 
 struct err *
-gw_rowlocks_await(
-    struct gw_stmt *s, struct arena *a, const struct cl_proposed *held)
+gw_rowlocks_await(struct gw_stmt *s, struct arena *a,
+    const struct cl_proposed *held, bool *gone)
 {
 	struct str pk;
-	struct sql_get_req what = {
-	    .table = held_row(s, held, &pk), .lock.strength = SQL_ROW_UPDATE};
+	struct sql_get_req what = {.table = held_row(s, held, &pk),
+	    .lock.strength = SQL_ROW_UPDATE,
+	    .untouched = gone != NULL};
 	struct cur key = cur_of(held->rows[0].key);
 	const struct cl_sequence *q =
 	    cl_catalog_sequence(s->catalog, cur_be32(&key));
@@ -793,5 +794,8 @@ gw_rowlocks_await(
 		    (enum sql_row_lock)(SQL_ROW_KEY_SHARE + held->failed);
 	if (!what.table || !gw_rowlocks_of(s))
 		return gw_retry(s, a, 1, gw_refusal_text(CL_REFUSE_LOCKED));
-	return get_held(s, a, &what, pk, &found);
+	TRY(get_held(s, a, &what, pk, &found));
+	if (gone)
+		*gone = !found;
+	return NULL;
 }

@@ -44,9 +44,10 @@ void gw_rowlocks_watch(struct gw_rowlocks *l, const struct gw_route *to,
  * NULL: in the ATOMIC forms it has none. */
 struct gw_rowlocks *gw_rowlocks_of(struct gw_stmt *s);
 /* Waits until the row that is `held` (gw_proposal_held) is free, and locks it;
- * as sql_source's get. */
-struct err *gw_rowlocks_await(
-    struct gw_stmt *s, struct arena *a, const struct cl_proposed *held);
+ * as sql_source's get. With `gone`, the caller has read that row. If it is
+ * deleted, this sets *gone, and neither awaits nor locks its key. */
+struct err *gw_rowlocks_await(struct gw_stmt *s, struct arena *a,
+    const struct cl_proposed *held, bool *gone);
 /* Waits until no other transaction has taken over the value of the sequence,
  * and keeps no lock. */
 struct err *gw_rowlocks_await_sequence(

@@ -28,12 +28,12 @@ bad_state(struct arena *a, const char *cursor, const char *why,
  * taken it. The executor deals with a key that has no row. `o` may be NULL. */
 static struct err *
 check_committed(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
-    const struct sql_row_trace *r)
+    const struct sql_row_trace *r, enum sql_row_lock lock)
 {
 	const struct sql_get_req what = {.table = r->table,
 	    .fresh = true,
 	    .rewrites = true,
-	    .lock.strength = SQL_ROW_NO_KEY_UPDATE,
+	    .lock.strength = lock,
 	    .lock.always = true};
 	const struct gw_row_change *c =
 	    o ? gw_overlay_any(o, r->table->id, r->key) : NULL;
@@ -62,7 +62,7 @@ check_committed(struct gw_stmt *s, struct arena *a, const struct gw_overlay *o,
  * empty if the transaction has deleted the row. */
 static struct err *
 follow_row(struct gw_session *s, struct arena *a, const struct cl_table *t,
-    cl_stamp stamp, struct str *key)
+    cl_stamp stamp, enum sql_row_lock lock, struct str *key)
 {
 	const struct gw_overlay *o =
 	    cl_id_is_temp(t->id) ? gw_temp_rows(s->stmt->temp) : s->overlay;
@@ -79,7 +79,7 @@ follow_row(struct gw_session *s, struct arena *a, const struct cl_table *t,
 	if (!r.table || t->series.window_us)
 		return NULL;
 	if (!time && !cl_id_is_temp(t->id))
-		TRY(check_committed(s->stmt, a, o, &r));
+		TRY(check_committed(s->stmt, a, o, &r, lock));
 	while (o && (d = gw_overlay_departure(o, r.table->id, r.key, time))) {
 		if (d->fate == SQL_FATE_DELETED) {
 			*key = STR_NONE;
@@ -125,7 +125,7 @@ key_for(struct arena *a, const struct cl_catalog *c, const struct cl_table *t,
 
 struct err *
 gw_session_current_of(void *arg, struct arena *a, const char *cursor,
-    const struct cl_table *t, struct str *key)
+    const struct cl_table *t, bool excludes_sharers, struct str *key)
 {
 	struct gw_session *s = gw_session_of(arg);
 	struct gw_portal *c = map_get(s->portals, str_c(cursor));
@@ -161,8 +161,8 @@ gw_session_current_of(void *arg, struct arena *a, const char *cursor,
 	    keys[which].u.s);
 	if (!key->len)
 		return NULL;
-	return follow_row(
-	    s, a, t, (cl_stamp)keys[pr->n_row_keys + which].u.i, key);
+	return follow_row(s, a, t, (cl_stamp)keys[pr->n_row_keys + which].u.i,
+	    excludes_sharers ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE, key);
 }
 
 /* ---- pg_cursors ---- */

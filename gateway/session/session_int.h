@@ -279,7 +279,8 @@ struct err *gw_session_decode(struct gw_session *s, struct str *text);
 
 /* ---- session_cursors.c: sql_env.current_of ---- */
 struct err *gw_session_current_of(void *arg, struct arena *a,
-    const char *cursor, const struct cl_table *t, struct str *key);
+    const char *cursor, const struct cl_table *t, bool excludes_sharers,
+    struct str *key);
 
 /* ---- session_setting.c ---- */
 /* Gives the expressions of a portal the present parameters. */

@@ -847,8 +847,9 @@ add_current(struct modify *m)
 	if (!env->current_of)
 		return ERR(m->arena, ERRCODE_INVALID_CURSOR_NAME,
 		    "cursor \"%s\" does not exist", ch->current_of);
-	TRY(env->current_of(
-	    env->ex->arg, m->arena, ch->current_of, ch->table, &e->key));
+	TRY(strength_of(m, it, &how.lock.strength));
+	TRY(env->current_of(env->ex->arg, m->arena, ch->current_of, ch->table,
+	    how.lock.strength == SQL_ROW_UPDATE, &e->key));
 	/* The key is empty if the transaction has deleted the row. */
 	if (!e->key.len)
 		return NULL;

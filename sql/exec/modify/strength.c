@@ -109,9 +109,13 @@ sql_action_strength(struct sql_exec *x, struct arena *a,
 	*out = SQL_ROW_NO_KEY_UPDATE;
 	if (!deletes && !sql_sets_key(x, action->change))
 		return NULL;
-	if (!fires && action->change->table->partitioning.strategy)
-		TRY(sql_route_fires_before_row(
-		    x, action->change, row->edit->key, deletes, &fires));
+	if (!fires && action->change->table->partitioning.strategy) {
+		if (row->edit->key.len)
+			TRY(sql_route_fires_before_row(x, action->change,
+			    row->edit->key, deletes, &fires));
+		else
+			fires = deletes;
+	}
 	if (fires)
 		*out = sql_trigger_strength(x, a);
 	if ((row->made || !fires) && (deletes || will_change_key(x, row)))

@@ -18,7 +18,8 @@ bool sql_sets_key(struct sql_exec *x, const struct sql_change *ch);
  * a key. */
 enum sql_row_lock sql_trigger_strength(struct sql_exec *x, struct arena *a);
 
-/* The row of `edit`, which an action is to change. */
+/* The row of `edit`, which an action is to change. While its key is empty, it
+ * gets the weakest lock that any row would. */
 struct sql_acted_row {
 	const struct sql_ready_action *action;
 	const struct sql_edit *edit;

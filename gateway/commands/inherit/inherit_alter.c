@@ -138,13 +138,17 @@ static bool
 is_inheritable(
     const struct cl_table *t, const struct sql_alter_cmd *cmd, bool only)
 {
+	const struct cl_check *check;
+
 	switch (cmd->kind) {
 	case SQL_ALTER_ADD_CONSTRAINT:
 		return cmd->constraint->kind == SQL_CON_CHECK ||
 		       (cmd->constraint->kind == SQL_CON_PRIMARY_KEY && !only);
 	case SQL_ALTER_DROP_CONSTRAINT:
-	case SQL_ALTER_VALIDATE:
 		return cl_inheritable_check(t, str_c(cmd->name)) != NULL;
+	case SQL_ALTER_VALIDATE:
+		check = cl_inheritable_check(t, str_c(cmd->name));
+		return check && !check->validated;
 	case SQL_ALTER_DROP_COLUMN:
 	case SQL_ALTER_COLUMN_TYPE:
 	case SQL_ALTER_DROP_EXPRESSION:
@@ -203,9 +207,7 @@ check_only(const struct family *f, const struct sql_alter_cmd *cmd)
 		    "type of inherited column \"%s\" must be changed in child "
 		    "tables too",
 		    cmd->name);
-	if (cmd->kind == SQL_ALTER_VALIDATE &&
-	    !cl_inheritable_check(f->order[0]->was, str_c(cmd->name))
-		 ->validated)
+	if (cmd->kind == SQL_ALTER_VALIDATE)
 		return ERR(f->a, BAD_TABLE,
 		    "constraint must be validated on child tables too");
 	if (cmd->kind == SQL_ALTER_DROP_EXPRESSION)

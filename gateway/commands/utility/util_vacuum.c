@@ -5,6 +5,7 @@
  * statistics. */
 #include "cluster/oid.h"
 #include "gateway/analyze/analyze.h"
+#include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/cluster_table.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/commands/utility/util_analyze.h"
@@ -20,6 +21,7 @@
 #include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/usage.h"
+#include "sql/bind/compatibility.h"
 #include "sql/define/computed.h"
 #include "sql/partition/tree.h"
 
@@ -260,13 +262,30 @@ analyzes(struct gw_portal *p)
 	       gw_maintenance_option(p, "analyze");
 }
 
+/* Returns whether the table exists, and has another name or schema by now. */
+static bool
+is_renamed(struct gw_portal *p, const struct cl_table *t)
+{
+	const struct cl_table *now =
+	    cl_table_by_oid(gw_temp_newest(&p->stmt), cl_table_oid(t));
+
+	return now && (now->schema != t->schema || !str_eq(now->name, t->name));
+}
+
+/* *renamed: the table has lost its name during the wait, and was left alone.
+ * The statement then has the newest catalog. */
 static struct err *
 process(struct gw_portal *p, const struct cl_table *t, const char *verb,
-    bool full, const struct sql_vacuum_columns *columns)
+    bool full, const struct sql_vacuum_columns *columns, bool *renamed)
 {
+	bool by_name = !is_renamed(p, t) &&
+		       !sql_written_for(p->arena, &p->env, SQL_RELEASE_11);
 	const char *why_not = NULL;
 
 	TRY(await_table(p, t, &why_not));
+	*renamed = by_name && is_renamed(p, t);
+	if (*renamed)
+		return gw_partition_refresh(p, cl_table_oid(t), &t);
 	if (!why_not)
 		TRY(full && !t->series.window_us ? rewrite_tree(p, t, &why_not)
 						 : refresh(p->session, p, t));
@@ -284,11 +303,44 @@ process(struct gw_portal *p, const struct cl_table *t, const char *verb,
 	return NULL;
 }
 
+/* The same for the i-th table of the statement. */
+static struct err *
+process_named(struct gw_portal *p, uint32_t i, bool full, bool *renamed)
+{
+	const struct sql_vacuum *v = &p->st->stmt->u.vacuum;
+	const char *verb = v->analyze_only ? "analyze" : "vacuum";
+	const char *name = v->tables.items[i].name;
+	const struct sql_virtual *system =
+	    sql_find_virtual(p->arena, &p->env, &v->tables.items[i]);
+	const struct cl_object *o = NULL;
+
+	*renamed = false;
+	/* A table of pg_catalog stores nothing. */
+	if (system && system->is_table)
+		return NULL;
+	if (!system)
+		TRY(gw_util_find(p, &v->tables.items[i], false, &o));
+	if (system || o->kind != CL_TABLE)
+		skip(p, name,
+		    arena_printf(p->arena,
+			"cannot %s non-tables or special system tables", verb));
+	else if (!gw_may_maintain(p, &o->u.table) && p->env.postgres_17)
+		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+		    "permission denied to %s \"%s\", skipping it", verb, name);
+	else if (!gw_may_maintain(p, &o->u.table))
+		skip(p, name,
+		    arena_printf(p->arena,
+			"only table or database owner can %s it", verb));
+	else
+		TRY(process(
+		    p, &o->u.table, verb, full, &v->columns[i], renamed));
+	return NULL;
+}
+
 struct err *
 gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_vacuum *v = &p->st->stmt->u.vacuum;
-	const char *verb = v->analyze_only ? "analyze" : "vacuum";
 	const struct cl_object *o = NULL;
 	size_t at = 0;
 	bool full;
@@ -316,34 +368,9 @@ gw_util_vacuum(struct gw_session *s, struct gw_portal *p)
 		TRY(rewrite_all(s, p));
 	if (!v->tables.n && analyzes(p))
 		TRY(gw_util_analyze_all(p));
-	for (uint32_t i = 0; i < v->tables.n; i++) {
-		const char *name = v->tables.items[i].name;
-		const struct sql_virtual *system =
-		    sql_find_virtual(p->arena, &p->env, &v->tables.items[i]);
-
-		/* A table of pg_catalog stores nothing. */
-		if (system && system->is_table)
-			continue;
-		if (!system)
-			TRY(gw_util_find(p, &v->tables.items[i], false, &o));
-		if (system || o->kind != CL_TABLE)
-			skip(p, name,
-			    arena_printf(p->arena,
-				"cannot %s non-tables or special system tables",
-				verb));
-		else if (!gw_may_maintain(p, &o->u.table) && p->env.postgres_17)
-			gw_session_warn(s, p->arena, ERRCODE_WARNING,
-			    "permission denied to %s \"%s\", skipping it", verb,
-			    name);
-		else if (!gw_may_maintain(p, &o->u.table))
-			skip(p, name,
-			    arena_printf(p->arena,
-				"only table or database owner can %s it",
-				verb));
-		else
-			TRY(process(
-			    p, &o->u.table, verb, full, &v->columns[i]));
-	}
+	for (uint32_t i = 0; i < v->tables.n; i++)
+		for (bool renamed = true; renamed;)
+			TRY(process_named(p, i, full, &renamed));
 	gw_analyze_announce(p->stmt.worker);
 	return NULL;
 }

@@ -377,6 +377,11 @@ struct sql_source_ops {
 	/* Whether the transaction has written this row. May be NULL: no. */
 	bool (*wrote_row)(
 	    struct sql_source *s, const struct cl_table *t, struct str key);
+	/* Whether a write or a foreign key check in the table, or in one of its
+	 * partitions, may have to wait for a schema change or a table lock. It
+	 * is only a hint, and does not yield. May be NULL: no. */
+	bool (*is_changing)(
+	    struct sql_source *s, struct arena *a, const struct cl_table *t);
 	/* Another number than the last time if others have, or may have,
 	 * written to the table in these places since. Not if the source lags.
 	 */

@@ -1,5 +1,7 @@
 #include "gateway/txn/overlay_source.h"
 #include "cluster/key.h"
+#include "cluster/oid.h"
+#include "cluster/pending.h"
 #include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/change_row.h"
 #include "gateway/kv/commit_path.h"
@@ -22,6 +24,7 @@
 #include "gateway/txn/own_rows.h"
 #include "gateway/txn/series_view.h"
 #include "gateway/txn/truncated.h"
+#include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 #include "sql/plan/plan_tid.h"
 
@@ -272,6 +275,24 @@ overlay_wrote_row(
 	return gw_overlay_get(gw_overlay_source_of(s)->overlay, t->id, key);
 }
 
+/* A table lock above SHARE keeps a gate for loads. */
+static bool
+overlay_is_changing(
+    struct sql_source *s, struct arena *a, const struct cl_table *t)
+{
+	const struct gw_stmt *stmt = gw_overlay_source_of(s)->src.stmt;
+
+	if (!stmt->view || !stmt->view->uses)
+		return false;
+	if (t->partitioning.strategy)
+		return cl_pending_any(gw_catalog_now(stmt->worker->catalog)) ||
+		       gw_gates_any(stmt->view->uses);
+	return gw_view_holder(stmt->view, stmt->worker, a, t->id) ||
+	       (gw_gates_any(stmt->view->uses) &&
+		   gw_gates_keep(
+		       stmt->view->uses, cl_table_oid(t), GW_TO_LOAD));
+}
+
 /* Each uncommitted write counts as a new row. */
 static uint64_t
 overlay_table_rows(struct sql_source *s, const struct cl_table *t)
@@ -329,6 +350,7 @@ static const struct sql_source_ops overlay_ops = {
     .runs_programs = overlay_runs_programs,
     .has_written = overlay_has_written,
     .wrote_row = overlay_wrote_row,
+    .is_changing = overlay_is_changing,
     .follow = gw_source_follow,
     .lock_mark = gw_overlay_lock_mark,
     .unlock_since = gw_overlay_unlock_since,

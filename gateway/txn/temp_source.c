@@ -245,6 +245,14 @@ route_wrote_row(struct sql_source *s, const struct cl_table *t, struct str key)
 	       shared->ops->wrote_row(shared, t, key);
 }
 
+static bool
+route_is_changing(
+    struct sql_source *s, struct arena *a, const struct cl_table *t)
+{
+	return !cl_id_is_temp(t->id) &&
+	       sql_is_changing(router_of(s)->shared, a, t);
+}
+
 /* ---- writes ---- */
 
 static bool
@@ -427,6 +435,7 @@ static const struct sql_source_ops router_ops = {
     .runs_programs = route_runs_programs,
     .has_written = route_has_written,
     .wrote_row = route_wrote_row,
+    .is_changing = route_is_changing,
     .follow = gw_source_follow,
     .lock_mark = route_lock_mark,
     .unlock_since = route_unlock_since,

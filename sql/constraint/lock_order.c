@@ -28,6 +28,13 @@ sql_takes_locks(struct sql_source *src, struct arena *a)
 	       (!src->bit_by_bit && sql_lock_mark(src, a, &of_write).savepoint);
 }
 
+bool
+sql_is_changing(
+    struct sql_source *src, struct arena *a, const struct cl_table *t)
+{
+	return src->ops->is_changing && src->ops->is_changing(src, a, t);
+}
+
 /* Locks the items from *at up to `end` and advances *at, or else locks none. */
 static struct err *
 try_items(struct sql_lock_batch *b, size_t *at, size_t end)

@@ -34,6 +34,10 @@ struct err *sql_lock_in_order(struct sql_lock_batch *b);
  * begin to do so at any time. */
 bool sql_takes_locks(struct sql_source *src, struct arena *a);
 
+/* Calls sql_source_ops.is_changing, if the source has it. */
+bool sql_is_changing(
+    struct sql_source *src, struct arena *a, const struct cl_table *t);
+
 /* These call the source's functions, if it has them and takes such locks. */
 struct sql_lock_mark sql_lock_mark(
     struct sql_source *src, struct arena *a, const struct sql_lock_req *how);

@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "expr/table.h"
 #include "sql/bind/modify/series_rules.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/fields.h"
@@ -234,11 +235,37 @@ has_own_order(struct sql_exec *x, const struct sql_query *q)
 	return !q || q->n_sort || !(sql_input_traits(x, q) & SQL_READS_TABLE);
 }
 
+/* Counts the rows before the first one that may have to wait for a change of
+ * its partition, or returns 0. They are written first, so that their errors
+ * precede that wait. A statement that has applied them could not restart. */
+static uint32_t
+rows_before_change(const struct sql_batch *b)
+{
+	struct sql_source *src = b->x->src;
+
+	if (b->n < 2 || !b->table->partitioning.strategy || src->bit_by_bit ||
+	    b->ch->conflict != SQL_DO_ERROR ||
+	    !sql_is_changing(src, b->arena, b->table))
+		return 0;
+	for (uint32_t i = 0, previous = 0; i < b->n; i++) {
+		uint32_t id = sql_routed_table(b->rows[i].key);
+		const struct cl_table *t =
+		    id == previous ? NULL
+				   : cl_catalog_table(b->x->env->catalog, id);
+
+		if (t && sql_is_changing(src, b->arena, t))
+			return i;
+		previous = id;
+	}
+	return 0;
+}
+
 static struct err *
 write_rows(struct sql_batch *b, bool last)
 {
 	struct sql_edit **all = NEW_N(b->arena, struct sql_edit *, b->n + 1);
 	enum sql_lock_order order = SQL_BACKING_OFF;
+	uint32_t first = rows_before_change(b);
 
 	b->writing = true;
 	if (b->n > 1 && has_own_order(b->x, b->ch->query))
@@ -249,7 +276,9 @@ write_rows(struct sql_batch *b, bool last)
 	}
 	if (b->ch->conflict != SQL_DO_ERROR)
 		b->postponed = NEW_N(b->arena, struct sql_edit *, b->n + 1);
-	TRY(write_edits(b, all, b->n, last));
+	if (first)
+		TRY(write_edits(b, all, first, false));
+	TRY(write_edits(b, all + first, b->n - first, last));
 	while (b->n_postponed) {
 		uint32_t n = b->x->src->stepwise ? 1 : b->n_postponed;
 

@@ -626,6 +626,21 @@ rows_first(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
 	return apply(wr, given, count, es, n);
 }
 
+/* Whether the statement's own keys precede its parents, because it may have to
+ * wait for either. A duplicate needs no parent. */
+static bool
+needs_keys_first(const struct writing *wr)
+{
+	struct sql_source *src = wr->x->src;
+
+	if (sql_takes_locks(src, wr->arena))
+		return true;
+	for (uint32_t i = 0; !src->bit_by_bit && i < wr->ties->n_up; i++)
+		if (sql_is_changing(src, wr->arena, wr->ties->up[i]->k->parent))
+			return true;
+	return false;
+}
+
 static struct err *
 write_once(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
 {
@@ -638,9 +653,8 @@ write_once(struct writing *wr, struct sql_edit **es, uint32_t *n, bool last)
 	 * each round is a transaction. */
 	for (uint32_t i = 0; i < *n && !x->alone; i++)
 		last = last && es[i]->done;
-	/* What parents_first may have to forget must be about its own rows. A
-	 * statement that takes locks waits for its own keys first. */
-	early = wr->ties && last && !sql_takes_locks(x->src, wr->arena) &&
+	/* What parents_first may have to forget must be about its own rows. */
+	early = wr->ties && last && !needs_keys_first(wr) &&
 		!sql_ties_noted(x) &&
 		sql_ties_only_need(wr->ties, wr->arena, es, *n);
 	announce(wr, es, *n, last, early);

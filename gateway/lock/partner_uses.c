@@ -25,7 +25,7 @@ gw_letter_replaces_child(
 
 bool
 gw_letter_spares_partner(const struct gw_worker *w,
-    const struct cl_users_get *m, uint32_t oid, bool needs_rows)
+    const struct cl_users_get *m, uint32_t oid, bool needs_rows, bool routes)
 {
 	const struct cl_catalog *c = gw_view_now(w->view, w);
 	const struct cl_table *t = cl_table_by_oid(c, oid);
@@ -37,7 +37,7 @@ gw_letter_spares_partner(const struct gw_worker *w,
 		if (!(r->uses & ~(GW_IS_WRITING | GW_NEEDS_PARTNER)))
 			continue;
 		changed = cl_table_by_oid(c, r->oid);
-		if (!changed || cl_descends_from(c, changed, t) ||
+		if (!changed || (!routes && cl_descends_from(c, changed, t)) ||
 		    (needs_rows && r->uses & GW_BREAKS_CURSORS))
 			return false;
 	}

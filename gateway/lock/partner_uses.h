@@ -10,8 +10,9 @@ bool gw_letter_replaces_child(
     const struct gw_worker *w, const struct cl_users_get *m, uint32_t oid);
 /* Returns whether a writer of this table can reach the changed ones only
  * through a foreign key, and could go on after a restart. With `needs_rows` it
- * could not if they are replaced. */
+ * could not if they are replaced. With `routes` it could also go on if they are
+ * partitions of this table. */
 bool gw_letter_spares_partner(const struct gw_worker *w,
-    const struct cl_users_get *m, uint32_t oid, bool needs_rows);
+    const struct cl_users_get *m, uint32_t oid, bool needs_rows, bool routes);
 
 #endif

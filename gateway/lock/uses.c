@@ -499,8 +499,17 @@ needs_partner(const struct gw_uses *u, const struct use *x,
 		       !mutate("key_removal_unawaited")));
 }
 
-/* A statement that could reach the changed table only through a foreign key is
- * passed if it can restart there (gw_uses_reach_write). */
+/* Whether the table is the running statement's target, and no other input. */
+static bool
+routes_into(const struct gw_uses *u, const struct use *x)
+{
+	return x->change.last_statement == u->statement &&
+	       x->read.last_statement != u->statement &&
+	       u->session->routes_rows(u->arg);
+}
+
+/* A statement that could reach the changed table only through a foreign key, or
+ * as a partition of its target, is passed if it can restart there. */
 static bool
 passes_writer(const struct gw_uses *u, const struct use *x,
     const struct cl_users_get *m, unsigned wanted)
@@ -510,7 +519,8 @@ passes_writer(const struct gw_uses *u, const struct use *x,
 		   x->removal.first_statement == u->statement) &&
 	       (x->change.last_statement != u->statement ||
 		   u->session->stays_restartable(u->arg)) &&
-	       gw_letter_spares_partner(u->worker, m, x->oid, needs_unread(u));
+	       gw_letter_spares_partner(
+		   u->worker, m, x->oid, needs_unread(u), routes_into(u, x));
 }
 
 static bool
@@ -540,6 +550,7 @@ is_running_user(const struct gw_uses *u, const struct use *x,
 	       (wanted & GW_WRITES_UNLOCKED &&
 		   x->load_statement == u->statement) ||
 	       (wanted & GW_MAY_REACH &&
+		   !(routes_into(u, x) && passes_writer(u, x, m, wanted)) &&
 		   !u->session->has_pruned(u->arg, x->oid, m));
 }
 
@@ -809,29 +820,6 @@ intent_at_partition(const struct gw_uses *u)
 			       GW_TO_READ_STRICTLY);
 }
 
-struct err *
-gw_uses_reach_read(
-    const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
-{
-	struct gw_uses *u = s->view ? s->view->uses : NULL;
-	const struct cl_table *of;
-	const struct gate *g;
-
-	if (u && gw_gates_any(u) && intent_at_partition(u) &&
-	    (of = t->index ? cl_catalog_table(s->catalog, t->index->table)
-			   : t) &&
-	    (of->partitioning.parent || of->n_parents) &&
-	    (g = gate_before(u, cl_table_oid(of), intent_at_partition(u))) &&
-	    g->lasting && gw_uses_can_restart(u)) {
-		u->gated = cl_table_oid(of);
-		return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-		    "table \"%.*s\" is being changed by another transaction",
-		    STR_FMT(of->name));
-	}
-	reach_table(s, t, 0);
-	return NULL;
-}
-
 /* Counts the closed gates whose owners do not wait for the session. */
 static uint32_t
 gates_passed(const struct gw_uses *u)
@@ -848,6 +836,42 @@ gates_passed(const struct gw_uses *u)
 		     !is_user(u, &g->letter, &user);
 	}
 	return n;
+}
+
+static struct err *
+restart_at_gate(struct gw_uses *u, struct arena *a, const struct cl_table *t)
+{
+	u->gated = cl_table_oid(t);
+	return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+	    "table \"%.*s\" is being changed by another transaction",
+	    STR_FMT(t->name));
+}
+
+struct err *
+gw_uses_reach_read(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	struct gw_uses *u = s->view ? s->view->uses : NULL;
+	const struct cl_table *of;
+	const struct gate *g;
+	uint32_t passed = 0;
+
+	if (u && gw_gates_any(u) &&
+	    (of = t->index ? cl_catalog_table(s->catalog, t->index->table)
+			   : t) &&
+	    (of->partitioning.parent || of->n_parents)) {
+		if (intent_at_partition(u) &&
+		    (g = gate_before(
+			 u, cl_table_oid(of), intent_at_partition(u))) &&
+		    g->lasting && gw_uses_can_restart(u))
+			return restart_at_gate(u, a, of);
+		if (is_newcomer(u, cl_table_oid(of)) &&
+		    u->session->routes_rows(u->arg))
+			passed = gates_passed(u);
+	}
+	reach_table(s, t, 0);
+	return passed && gates_passed(u) < passed ? restart_at_gate(u, a, of)
+						  : NULL;
 }
 
 struct err *
@@ -870,12 +894,8 @@ gw_uses_reach_write(const struct gw_stmt *s, struct arena *a,
 	reach_table(s, t, GW_TO_WRITE);
 	if (removes_key)
 		(void)note_access(u, &x->removal);
-	if (!passed || gates_passed(u) >= passed)
-		return NULL;
-	u->gated = x->oid;
-	return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
-	    "table \"%.*s\" is being changed by another transaction",
-	    STR_FMT(t->name));
+	return passed && gates_passed(u) < passed ? restart_at_gate(u, a, t)
+						  : NULL;
 }
 
 uint32_t

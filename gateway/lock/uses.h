@@ -33,6 +33,9 @@ struct gw_uses_ops {
 	bool (*needs_unread)(void *arg);
 	/* Whether the running statement can restart until its last write. */
 	bool (*stays_restartable)(void *arg);
+	/* Whether it can also afford to restart at any partition that it
+	 * reaches. */
+	bool (*routes_rows)(void *arg);
 };
 
 /* Lives in `a`, and needs gw_uses_close before that is freed. */

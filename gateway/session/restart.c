@@ -221,7 +221,8 @@ give_up(struct gw_portal *p, struct gw_stmt *stmt, struct err *e)
 
 /* Outside a block, only the commit waits for row locks. A statement that fails
  * earlier may have used a row version that another transaction is replacing. It
- * then restarts as after a write conflict, and locks its rows. */
+ * then restarts as after a write conflict, and locks its rows. Those precede
+ * the rows that it has locked so far, such as the child of a deleted parent. */
 static void
 recheck_error(struct gw_portal *p, const struct restart *r, const struct err *e)
 {
@@ -230,8 +231,10 @@ recheck_error(struct gw_portal *p, const struct restart *r, const struct err *e)
 
 	if (s->nesting.own_source && sql_is_about_row(e) && at->stmt.alone &&
 	    gw_restart_possible(p, GW_CAUSE_LATE_CONFLICT) &&
-	    gw_conflict_unlocked(s->nesting.own_source))
+	    gw_conflict_unlocked(s->nesting.own_source)) {
 		at->stmt.again = true;
+		release_rows(&at->stmt, r->locks);
+	}
 }
 
 /* Returns NULL, after any wait, if the statement is to restart. */
@@ -265,6 +268,7 @@ decide(struct gw_portal *p, struct restart *r, struct err *e)
 		return give_up(p, stmt, e);
 	if (p->run->sent)
 		retract_output(p, r);
+	p->run->met_change |= gated || stmt->stale;
 	if (cause == GW_CAUSE_GATE)
 		TRY(await_partition(p, r, gated));
 	else if (cause == GW_CAUSE_HOLD)

@@ -72,6 +72,7 @@ struct gw_portal_run {
 	bool stepping;        /* its executor is computing a row */
 	bool idle;            /* done, without any row */
 	bool committed;       /* it has, what its block had written before */
+	bool met_change;      /* it has restarted for a schema change */
 	bool settings_differ; /* from checked_settings */
 	/* Outside of blocks: others were faster than all of it, since then. */
 	uint64_t contended_us;

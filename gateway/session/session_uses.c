@@ -330,12 +330,42 @@ stays_restartable(void *arg)
 	       !may_become_final(p) && gw_restart_possible(p, GW_CAUSE_GATE);
 }
 
+static bool
+writes_without_with(const struct sql_stmt *st)
+{
+	switch (st->kind) {
+	case SQL_STMT_INSERT:
+		return !st->u.insert->with;
+	case SQL_STMT_UPDATE:
+		return !st->u.update->with;
+	case SQL_STMT_DELETE:
+		return !st->u.del->with;
+	case SQL_STMT_MERGE:
+		return !st->u.merge->with;
+	default:
+		return false;
+	}
+}
+
+/* The writes in WITH may follow the statement's first rows. Changes could
+ * starve a long statement if it restarted for each of them. A read set would
+ * keep the reads of the first attempt. */
+static bool
+routes_rows(void *arg)
+{
+	const struct gw_session *s = gw_session_of(arg);
+	const struct gw_portal *p = s->nesting.portal;
+
+	return stays_restartable(arg) && !p->run->met_change && !s->reads &&
+	       writes_without_with(p->st->stmt);
+}
+
 void
 gw_session_uses_open(struct gw_session *s)
 {
 	static const struct gw_uses_ops ops = {has_cursor_on, has_pruned,
 	    can_restart, waits_early, stores_type, needs_unread,
-	    stays_restartable};
+	    stays_restartable, routes_rows};
 
 	s->relations = gw_pending_view(s->pending)->uses =
 	    gw_uses_open(s->w, s->arena, &s->ops, &ops, s);
@@ -518,6 +548,23 @@ gw_portal_meet_parent_hold(struct gw_portal *p, const struct cl_table *t)
 	return gw_view_may_write(&p->stmt, p->arena, t);
 }
 
+/* A write that finds no row to change meets no hold. Its block would then use
+ * the table both before and after an exclusive statement. One that has a
+ * snapshot could lose the table by waiting. */
+static struct err *
+meet_exclusive_hold(struct gw_portal *p, const struct cl_table *t)
+{
+	struct gw_session *s = p->session;
+	uint32_t oid = cl_table_oid(t);
+
+	return s->txn != GW_TXN_IDLE && reads_strictly(s) && waits_early(s) &&
+		       gw_gates_keep(s->relations, oid,
+			   GW_TO_READ_DEFINITION | GW_TO_READ_STRICTLY) &&
+		       !gw_uses_earlier(&p->stmt, oid)
+		   ? gw_view_may_write(&p->stmt, p->arena, t)
+		   : NULL;
+}
+
 struct err *
 gw_portal_meet_holds(struct gw_portal *p)
 {
@@ -537,6 +584,7 @@ gw_portal_meet_holds(struct gw_portal *p)
 		if (!t)
 			continue;
 		TRY(gw_portal_meet_parent_hold(p, t));
+		TRY(meet_exclusive_hold(p, t));
 		if (!may_become_final(p))
 			continue;
 		for (all = cl_descendants(p->arena, c, t, &count); count--;) {

@@ -358,6 +358,25 @@ below_all(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 	return NULL;
 }
 
+/* Whether the reader can only tell how many rows there are, as EXISTS does. */
+static bool
+reads_no_values(const struct sql_scan_req *what)
+{
+	return what->n_columns < 64 && !what->program &&
+	       what->unsent == (UINT64_C(1) << what->n_columns) - 1;
+}
+
+/* Whether the guessed limit is used up, while own rows may yet be enough.
+ * Without an order they otherwise come last, as in PostgreSQL's heap. */
+static bool
+has_spent_guess(const struct sql_scan *sc)
+{
+	return sc->seen && !sc->reopened && sc->n_seen == sc->req.limit &&
+	       sc->next && !sc->guess &&
+	       (sc->what->ordered || reads_no_values(sc->what)) &&
+	       !mutate("own_rows_await_cluster");
+}
+
 /* The cluster's next row that is to be seen, or one that sets sc->doubts. */
 static struct err *
 untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
@@ -376,7 +395,8 @@ untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 		if (sc->guess)
 			verdict = gw_skip_guess_note(
 			    sc->guess, row->order, c != NULL);
-		sc->doubts = verdict == GW_SKIP_DOUBT;
+		sc->doubts =
+		    verdict == GW_SKIP_DOUBT || (c && has_spent_guess(sc));
 		if (sc->doubts)
 			return NULL;
 		if (!c && verdict == GW_SKIP_NEW &&
@@ -400,12 +420,20 @@ own_next(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 	return NULL;
 }
 
-/* In any order: the cluster's first. */
+/* In any order: the cluster's first, unless the guess has failed. */
 static struct err *
 append_next(
     struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
-	TRY(untouched(sc, a, row, more));
+	if (!sc->doubts)
+		TRY(untouched(sc, a, row, more));
+	if (sc->doubts) {
+		TRY(own_next(sc, a, row, more));
+		if (*more)
+			return NULL;
+		sc->doubts = false;
+		return untouched(sc, a, row, more);
+	}
 	return *more ? NULL : own_next(sc, a, row, more);
 }
 
@@ -439,7 +467,7 @@ static struct err *
 settle_doubt(struct sql_scan *sc)
 {
 	sc->has_held = sc->doubts = false;
-	if (fills_range(sc, sc->held.order, 0))
+	if (!sc->guess || fills_range(sc, sc->held.order, 0))
 		return NULL;
 	gw_skip_guess_widen(sc->guess, sc->held.order);
 	return reopen(sc);

@@ -131,6 +131,9 @@ FIRST_ROWS = {
     "next by index": "select id from item where price > k order by price limit 3",
     "previous by index": """select id from item where price <= k
                             order by price desc limit 1""",
+    "first": "select id from item where id >= 40 order by id limit 1",
+    "least": "select min(price) from item where price >= 40",
+    "any": "select exists (select from item where id >= 40)",
 }
 
 

@@ -1,0 +1,26 @@
+-- A scan under LIMIT whose first rows the transaction has changed or deleted.
+create table job (id int primary key, rank int, done bool);
+insert into job select g, 1000 - g, false from generate_series(1, 300) g;
+create index on job (rank);
+begin;
+update job set done = true where id <= 100 or id > 250;
+delete from job where id in (1, 3) or id between 10 and 30;
+update job set rank = 2000 where id between 285 and 299;
+select id from job order by id limit 1;
+select array(select id from job order by id limit 12);
+select array(select id from job order by id desc limit 3);
+select array(select id from job order by rank limit 3);
+select array(select id from job where not done order by id limit 3);
+select array(select id from job where not done order by rank limit 3);
+select array(select id from job where id > 95 or id < 5 order by id limit 9);
+select min(rank), max(rank) from job;
+select exists (select from job), exists (select from job where done);
+select exists (select from job where not done), exists (select from job where id < 2);
+select exists (select from job where not done and id <= 100);
+select count(*) from (select from job limit 5) j;
+select count(*) from (select from job where id < 110 limit 80) j;
+select count(*) from (select from job where id < 110 limit 90) j;
+select count(*) from (select from job where id < 110 and not done limit 20) j;
+select count(*) from (select from job limit 200) j;
+commit;
+drop table job;

@@ -527,6 +527,12 @@ gw_portal_use_to_read(struct gw_portal *p, const struct cl_catalog *c,
 	return gw_portal_use(p, c, reads, &(bool){0});
 }
 
+static bool
+has_children(const struct gw_portal *p, const struct cl_table *t)
+{
+	return t->partitioning.strategy || cl_has_inheritors(p->env.catalog, t);
+}
+
 /* The parent's policies, owner and triggers govern the rows that its children
  * get, but a change of them holds no child. DETACH CONCURRENTLY lets writers
  * pass, and a program of release 0.5.0 may write beside its own migration. */
@@ -538,8 +544,7 @@ gw_portal_meet_parent_hold(struct gw_portal *p, const struct cl_table *t)
 	struct cl_pending record;
 
 	if (!txn || !reads_strictly(s) || mutate("parent_hold_passed") ||
-	    !(t->partitioning.strategy ||
-		cl_has_inheritors(p->env.catalog, t)) ||
+	    !has_children(p, t) ||
 	    !cl_pending_read(
 		cl_find(gw_catalog_now(s->w->catalog), CL_PENDING, txn),
 		&record) ||
@@ -583,8 +588,8 @@ gw_portal_meet_holds(struct gw_portal *p)
 
 		if (!t)
 			continue;
-		TRY(gw_portal_meet_parent_hold(p, t));
-		TRY(meet_exclusive_hold(p, t));
+		TRY(has_children(p, t) ? gw_portal_meet_parent_hold(p, t)
+				       : meet_exclusive_hold(p, t));
 		if (!may_become_final(p))
 			continue;
 		for (all = cl_descendants(p->arena, c, t, &count); count--;) {

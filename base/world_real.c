@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/blocking.h"
+#include "base/busy_poll.h"
 #include "base/clock.h"
 #include "base/fiber.h"
 #include "base/metrics.h"
@@ -52,7 +53,10 @@ struct real_world {
 	struct event_base *base;
 	struct event *tick;
 	bool ticking;
+	bool unfinished; /* the last turn has left work over */
 	bool in_strand;
+	struct busy_poll polling;
+	struct event *poll_ev;
 	/* A timer of our own: libevent's takes a system call in every turn, and
 	 * its clock stands still while the machine sleeps. */
 	int alarm_fd;
@@ -113,7 +117,7 @@ real_arm(struct world *w, uint64_t when_us)
 		/* What a turn left over waits for the sockets: an event made
 		 * active by itself would run again before the loop looks at
 		 * them. */
-		event_add(r->tick, &now);
+		r->unfinished = event_add(r->tick, &now) == 0;
 }
 
 static void
@@ -130,18 +134,48 @@ real_compute_alone(struct world *w, struct compute *job)
 	    w, job);
 }
 
+/* A timer that is due keeps the loop from sleeping when it looks at the
+ * sockets. */
+static void
+poll_again(struct real_world *r)
+{
+	event_add(r->poll_ev, &(struct timeval){0, 0});
+}
+
+static void
+poll_ev(evutil_socket_t fd, short what, void *arg)
+{
+	struct real_world *r = TAKE(struct real_world, arg, REAL_WORLD_MAGIC);
+
+	(void)fd, (void)what;
+	if (busy_poll_lasts(&r->polling, clock_mono_us()))
+		poll_again(r);
+}
+
+void
+world_real_busy_poll(struct world *w, uint64_t window_us)
+{
+	real(w)->polling.window_us = window_us;
+}
+
 static void
 tick_ev(evutil_socket_t fd, short what, void *arg)
 {
 	struct real_world *r = TAKE(struct real_world, arg, REAL_WORLD_MAGIC);
-	uint64_t start_us = r->in_strand ? 0 : clock_mono_us();
+	uint64_t start_us = r->in_strand ? 0 : clock_mono_us(), end_us;
 
 	(void)fd, (void)what;
+	busy_poll_end(&r->polling, start_us);
 	r->ticking = true;
+	r->unfinished = false;
 	sched_run(r->w.sched);
 	r->ticking = false;
-	if (!r->in_strand)
-		metric_time(M_LOOP_TURN, clock_mono_us() - start_us);
+	if (r->in_strand)
+		return;
+	end_us = clock_mono_us();
+	metric_time(M_LOOP_TURN, end_us - start_us);
+	if (!r->unfinished && busy_poll_begin(&r->polling, end_us))
+		poll_again(r);
 }
 
 static void
@@ -306,11 +340,12 @@ world_real_new(const char *name,
 	r->w.name = arena_strdup(a, name);
 	r->base = base_new();
 	r->tick = event_new(r->base, -1, 0, tick_ev, r);
+	r->poll_ev = event_new(r->base, -1, 0, poll_ev, r);
 	r->call_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
 	r->alarm_fd =
 	    timerfd_create(CLOCK_BOOTTIME, TFD_NONBLOCK | TFD_CLOEXEC);
 	r->alarm_us = WORLD_FOREVER;
-	ASSERT(r->tick && r->call_fd >= 0 && r->alarm_fd >= 0);
+	ASSERT(r->tick && r->poll_ev && r->call_fd >= 0 && r->alarm_fd >= 0);
 	r->call_ev = watch(r, r->call_fd, EV_READ | EV_ET, call_ev);
 	r->alarm_ev = watch(r, r->alarm_fd, EV_READ, alarm_ev);
 	ASSERT(pthread_mutex_init(&r->lock, NULL) == 0);
@@ -365,6 +400,7 @@ real_free(struct world *w)
 		if (r->signals[i])
 			event_free(r->signals[i]);
 	event_free(r->call_ev);
+	event_free(r->poll_ev);
 	while (atomic_load(&r->n_waking))
 		sched_yield();
 	close(r->call_fd);

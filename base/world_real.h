@@ -12,6 +12,8 @@ struct event_base;
 struct world *world_real_new(const char *name,
     struct err *(*open_engine)(struct world *w, struct arena *a,
 	const struct engine_config *conf, struct engine **out));
+/* Lets the loop poll for up to so long before it sleeps (busy_poll.h). */
+void world_real_busy_poll(struct world *w, uint64_t window_us);
 /* Runs until world_real_stop. */
 void world_real_run(struct world *w);
 /* From the loop's own thread. */

@@ -106,6 +106,7 @@ gw_server_conf_read(const struct conf *c, struct gw_server_conf *out)
 	    .listen = conf_text(c, "listen"),
 	    .http = conf_text(c, "http_listen"),
 	    .threads = (uint32_t)conf_int(c, "threads"),
+	    .busy_poll_us = (uint64_t)conf_int(c, "busy_poll"),
 	    .drain_us = (uint64_t)conf_int(c, "drain"),
 	    .drain_delay_us = (uint64_t)conf_int(c, "drain_delay"),
 	    .proxy_from = conf_text(c, "proxy_from"),
@@ -493,6 +494,7 @@ seat_start(struct gw_server *s, uint32_t i)
 
 	seat->server = s;
 	seat->world = world_real_new(name, NULL);
+	world_real_busy_poll(seat->world, s->conf.busy_poll_us);
 	seat->worker =
 	    gw_worker_new(seat->world, &s->conf.worker, i, s->conf.threads);
 	gw_catalog_use_share(seat->worker->catalog, s->catalog);
@@ -575,6 +577,9 @@ gw_server_start(struct world *w, struct arena *a,
 	if (!conf->threads)
 		s->conf.threads =
 		    gw_threads_automatic(gw_this_machine(), conf->worker.seeds);
+	if (conf->worker.no_shortcuts ||
+	    !gw_has_spare_processor(gw_this_machine()))
+		s->conf.busy_poll_us = 0;
 	TRY(gw_proxies_parse(
 	    w->arena, conf->proxy_from, &s->conf.worker.proxies));
 	if (conf->settings)

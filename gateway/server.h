@@ -17,8 +17,9 @@ struct gw_server_conf {
 	const char *listen; /* addresses for clients, separated by commas */
 	const char *http;   /* address, or "" */
 	uint32_t threads;   /* 0: by the number of processors */
-	bool with_node;     /* one runs in this process */
-	uint64_t drain_us;  /* how long open transactions may take to finish */
+	uint64_t busy_poll_us;
+	bool with_node;    /* one runs in this process */
+	uint64_t drain_us; /* how long open transactions may take to finish */
 	uint64_t drain_delay_us; /* from /readyz failing to sessions ending */
 	const char *proxy_from;
 	const char *archive; /* directory, or "" */
@@ -50,6 +51,10 @@ struct gw_server_conf {
 		"storage node is reached on this machine; at most 32. "        \
 		"Above 8, the limits on processor time, memory and open "      \
 		"files must allow them."},                                     \
+	    {"busy_poll", CONF_DURATION, "100us", 0, 1000, "TIME",             \
+		"How long an idle worker thread polls for its next message "   \
+		"before it sleeps, while nearly all have come that soon; "     \
+		"0: never."},                                                  \
 	    GW_AUTH_ITEMS,                                                     \
 	    {"session_memory_max", CONF_BYTES, "512MB", 1 << 20, 1ll << 40,    \
 		"SIZE",                                                        \

@@ -33,6 +33,12 @@ gw_this_machine(void)
 		getrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : 0};
 }
 
+bool
+gw_has_spare_processor(struct gw_machine m)
+{
+	return m.cpus > 1 && m.cpu_quota != 1;
+}
+
 static bool
 has_local_node(const char *seeds)
 {

@@ -2,6 +2,7 @@
 #ifndef GATEWAY_WORKER_THREADS_H
 #define GATEWAY_WORKER_THREADS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* What the process may use. A limit of 0 means that none is known. */
@@ -11,6 +12,8 @@ struct gw_machine {
 };
 
 struct gw_machine gw_this_machine(void);
+/* Whether a thread can poll while the sender of its message runs. */
+bool gw_has_spare_processor(struct gw_machine m);
 /* `seeds` are the addresses of nodes, separated by commas. */
 uint32_t gw_threads_automatic(struct gw_machine m, const char *seeds);
 

@@ -10,8 +10,9 @@
 
 #define NO_DATA_FOUND "P0002"
 #define TOO_MANY_ROWS "P0003"
-/* A query with fewer rows never stays open for a loop that may end early. */
-#define TRIED_ROWS 128u
+/* A query with fewer rows never stays open for a loop that may end early.
+ * These fit the first batch of a join that starts fast. */
+#define TRIED_ROWS 60u
 
 /* ---- results ---- */
 
@@ -251,6 +252,8 @@ run_portal(struct pl_frame *f, struct arena *a, struct gw_statement *st,
 	if (pauses) {
 		sink.retract = NULL;
 		p->pauses = p->for_loop = true;
+		p->ends_early = pr->locks && rows->loop->ends_early &&
+				!mutate("locking_loop_sorts_all");
 		/* The loop may assign the variables. */
 		gw_portal_bind(p, params, st->n_given);
 	}

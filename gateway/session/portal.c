@@ -454,21 +454,22 @@ is_repeatable(const struct gw_portal *p)
 static double
 fetched_fraction(const struct gw_session *s, const struct gw_portal *p)
 {
-	return p->st->for_cursor || p->on_demand
+	return p->st->for_cursor || p->on_demand || p->ends_early
 		   ? strtod(
 			 gw_setting_get(s->settings, "cursor_tuple_fraction"),
 			 NULL)
 		   : 1;
 }
 
-/* As SELECT INTO does. Only a sort keeps a query from starting fast anyway. */
+/* As SELECT INTO does. A query without a sort or a join starts fast anyway. */
 static bool
 takes_first_row(const struct gw_portal *p)
 {
 	const struct sql_query *q = p->plan->prepared->plan->query;
 
 	return p->run->sink && p->run->max_rows && !p->pauses && q &&
-	       q->n_sort && !q->limit && !mutate("into_sorts_all");
+	       (q->n_sort || q->n_rels > 1) && !q->limit &&
+	       !mutate("into_sorts_all");
 }
 
 static struct sql_reading

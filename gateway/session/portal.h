@@ -69,6 +69,7 @@ struct gw_portal {
 	 * the query pauses, a row limit is void once it has read all its input.
 	 */
 	bool on_demand;
+	bool ends_early; /* its loop may, and it locks rows */
 	struct ex_env ex;
 	uint32_t path[16];
 	struct sql_env env;

@@ -117,12 +117,15 @@ sql_plan_branches(struct sql_append_spec *p, uint32_t n)
 
 /* ---- order ---- */
 
-/* Readers that lock rows in steps sort by the rows' keys too (plan_query.c). */
+/* Readers that lock rows in steps sort by the rows' keys too (plan_query.c),
+ * unless they may stop early. */
 static bool
 wants_order(const struct sql_exec *x, const struct sql_query *q)
 {
 	return q->n_sort && q->n_rels == 1 && !q->grouped && !q->windows &&
-	       !q->returns_sets && !sql_locks_in_steps(x->plan, q);
+	       !q->returns_sets &&
+	       (!sql_locks_in_steps(x->plan, q) ||
+		   (q->limit && x->plan->unfetched > 0));
 }
 
 /* A negative limit is the planner's demand for the order. */

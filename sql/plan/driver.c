@@ -729,13 +729,14 @@ may_drive(const struct search *s, uint32_t i)
 }
 
 /* The scan of a queue has already weighed its keys for a single sort term. It
- * has asked the nodes, whereas the statistics used here may be stale. The table
- * of a cursor has a lock mode too, but its scan does not know the share. */
+ * has asked the nodes, whereas the statistics used here may be stale. But it
+ * knows only of LIMIT, and not of a reader that stops early. */
 static bool
 scan_has_chosen(const struct search *s, const struct sql_rel *r)
 {
 	return !is_join(s) && r->lock && s->p.q->n_sort == 1 &&
-	       (!(s->goal->share > 0) || mutate("cursor_sorts_all")) &&
+	       (s->p.q->limit || !(s->goal->wanted > 0) ||
+		   mutate("cursor_sorts_all")) &&
 	       !(s->p.x->env->disabled & SQL_METHOD_SORT);
 }
 

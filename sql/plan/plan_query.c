@@ -3,6 +3,7 @@
  * postponed part of the select list, row locks, and LIMIT. */
 #include <math.h>
 
+#include "base/mutate.h"
 #include "expr/search/search.h"
 #include "sql/bind/match.h"
 #include "sql/plan/append.h"
@@ -146,7 +147,7 @@ push_into_scan(struct planning *p)
 		sql_append_take_limit(p->node, q, wanted(p));
 	if (!may_push(q) || !sql_is_scan_plan(p->node))
 		return;
-	if (p->sorted && (q->n_locked ? wanted(p) > 0 : starts_fast(p)))
+	if (p->sorted && (starts_fast(p) || (q->n_locked && wanted(p) > 0)))
 		sql_scan_expect_few(p->node);
 	if (q->n_locked && q->n_rels == 1)
 		sql_scan_lock_key(p->node);
@@ -781,7 +782,16 @@ must_buffer_result(const struct planning *p)
 	       !sql_has_volatile_output(q);
 }
 
-/* Without ORDER BY, the plan for all rows returns its first ones early too. */
+/* Whether the plan for all rows may read all of a table before its first row.
+ */
+static bool
+may_start_slowly(const struct sql_query *q)
+{
+	if (mutate("only_plain_sorts_start_fast"))
+		return q->from && q->n_sort && !q->n_locked;
+	return q->n_sort || (q->from && q->n_rels > 1 && !q->n_locked);
+}
+
 static void
 set_demand(struct planning *p)
 {
@@ -789,7 +799,7 @@ set_demand(struct planning *p)
 
 	if (q->demand)
 		p->demand = *q->demand;
-	else if (starts_fast(p) && q->from && q->n_sort && !q->n_locked)
+	else if (starts_fast(p) && may_start_slowly(q))
 		p->demand = (struct sql_demand){.rows = FETCHED_ROWS_MIN,
 		    .share = 1 - (double)p->x->plan->unfetched};
 }

@@ -13,7 +13,7 @@ BEGIN
 END $$;
 SET timezone = 'UTC';
 SELECT n, last, ee_walk('SELECT id, n FROM ee_lot WHERE id <= ' || n || ' ORDER BY id', last)
-FROM unnest('{0,127,128,129,256,257,3000}'::int[]) n, unnest('{1,128,129,9999}'::int[]) last ORDER BY 1, 2;
+FROM unnest('{0,59,60,61,120,121,3000}'::int[]) n, unnest('{1,60,61,9999}'::int[]) last ORDER BY 1, 2;
 SELECT last, ee_walk('SELECT id FROM ee_lot ORDER BY n, id', last), ee_walk('SELECT n, count(*) FROM ee_lot GROUP BY n ORDER BY n', last)
 FROM unnest('{5,500,9999}'::int[]) last;
 SELECT ee_walk('SELECT at::text FROM ee_lot WHERE at::date > ''2026-01-02'' ORDER BY id DESC', 700);

@@ -35,6 +35,17 @@ class Dice(random.Random):
 
 ORDERS = {"by key": "order by id", "backwards": "order by id desc",
           "by index": "order by big", "by pair": "order by cart, n", "unordered": ""}
+QUERIES = {
+    **{name: f"select * from item {order}" for name, order in ORDERS.items()},
+    **{f"locked {name}": f"select * from item {order} for update"
+       for name, order in ORDERS.items() if order},
+    "queue": "select * from item order by big for update skip locked",
+    "join": "select i.id from item i join line l using (cart, n)",
+    "sorted join": """select i.id from item i left join line l using (cart, n)
+                      order by i.id""",
+    "semi-join": "select id from item where id in (select cart from line) order by id",
+    "union": "select id from item union all select cart from line order by 1",
+}
 CONSUMERS = {
     "exit": lambda query: in_routine("r record; i int := 0", f"""
         for r in {query} loop i := i + 1; exit when i = 5; end loop;"""),
@@ -43,7 +54,7 @@ CONSUMERS = {
     "return": lambda query: in_routine("r record", f"""
         for r in execute '{query}' loop return; end loop;"""),
     "into": lambda query: in_routine("r record", query.replace(
-        " from", " into r from") + ";"),
+        " from", " into r from", 1) + ";"),
     "cursor loop": lambda query: in_routine(f"c cursor for {query}", """
         for r in c loop exit; end loop;"""),
     "fetch": "declare c cursor for {}; move 5 in c".format,
@@ -173,7 +184,7 @@ def growing_writes(r):
 
 
 def growing_unread_rows(r):
-    sql = r.pick(CONSUMERS)(f"select * from item {r.pick(ORDERS)}")
+    sql = r.pick(CONSUMERS)(r.pick(QUERIES))
     return 1, False, on_both_sizes(layout_for(r, sql), seeking(r) + sql)
 
 

@@ -68,6 +68,7 @@ struct join {
 	bool pending; /* the base row has an outer row that is still to join */
 	bool matched;
 	bool outer_once, inner_once; /* one match settles a row of that side */
+	size_t n_settled;            /* rows of the table, with inner_once */
 	bool one_per_key;            /* further inner rows change nothing */
 	/* The next and the last row with the key of the outer row. */
 	struct sql_join_row *at, *last;
@@ -120,7 +121,7 @@ table_reset(struct join *j)
 	if (j->spec.by_terms)
 		j->index =
 		    sql_join_index_new(j->table.arena, &j->node, &j->spec);
-	j->checked = 0;
+	j->checked = j->n_settled = 0;
 }
 
 /* Adds the inner row in the base row; *full if the table should spill now. */
@@ -648,6 +649,12 @@ start_outer(struct join *j)
 	uint8_t bit;
 	bool more;
 
+	/* No further outer row can change the result. */
+	if (j->n_settled && j->n_settled == j->table.n_rows && j->whole &&
+	    !j->spilled) {
+		j->phase = DONE;
+		return NULL;
+	}
 	TRY(next_outer(j, &more));
 	if (!more) {
 		j->phase = UNMATCHED_INNER;
@@ -716,6 +723,7 @@ try_match(struct join *j, bool *emit)
 		j->partners.n_matched += !j->matched;
 	}
 	j->matched = k->matched = true;
+	j->n_settled += j->inner_once;
 	*emit = s->kind != SQL_FROM_ANTI && !defers_matches(j);
 	if (*emit && !j->index && !j->at)
 		j->phase = NEXT_OUTER;

@@ -6,6 +6,7 @@
 #include <math.h>
 
 #include "base/arena_room.h"
+#include "base/mutate.h"
 #include "expr/array/array.h"
 #include "sql/exec/batch/hashed_exists.h"
 #include "sql/exec/batch/memo.h"
@@ -16,6 +17,7 @@
 #include "sql/exec/spill/store.h"
 #include "sql/exec/sub_int.h"
 #include "sql/plan/subquery.h"
+#include "sql/plan/traits.h"
 
 #define RUNS_BEFORE_HASHING 256u
 
@@ -376,6 +378,30 @@ only_value(struct sql_sub_state *s, struct sql_exec *x, struct val *out)
 	return s->failed;
 }
 
+/* Whether ANY or ALL compares one constant by other means than a hash. Its
+ * query may then stop at the row that decides, and run again for another value.
+ */
+static bool
+compares_one_value(
+    struct sql_sub_state *s, const struct ex_ctx *ctx, struct val left)
+{
+	const struct sql_sub *sub = s->sub;
+	struct sql_exec *x = ctx->executor;
+
+	if (s->rows || sub->n_left != 1 || sub->kind == SQL_SUB_COMPARE ||
+	    ctx->call->args[0]->node != EX_CONST || x->trial ||
+	    sql_is_hashable(s->test) || mutate("any_reads_all"))
+		return false;
+	if (s->value)
+		return str_eq(s->left, sql_memo_key(ctx->arena, &left, 1));
+	if (sql_query_traits(x, sub->query) & ~(unsigned)SQL_READS_TABLE ||
+	    !x->src || x->src->lags)
+		return false;
+	s->left = sql_memo_key(s->home->arena, &left, 1);
+	s->pair[0] = left;
+	return true;
+}
+
 static struct err *
 correlated_value(struct sql_sub_state *s, const struct ex_ctx *ctx,
     const struct val *args, uint32_t n, struct val *out)
@@ -418,7 +444,9 @@ sql_run_subquery(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 		return NULL;
 	s = sql_sub_state_of(x, sub);
 	if (sub->n_left && !sub->boundary->n_captures)
-		return compare_with_rows(s, x, args, out);
+		return compares_one_value(s, ctx, args[0])
+			   ? only_value(s, x, out)
+			   : compare_with_rows(s, x, args, out);
 	if (sql_hashed_exists_ready(s->hashed))
 		return sql_hashed_exists_test(s->hashed, ctx->arena, args, out);
 	return n ? correlated_value(s, ctx, args, n, out)

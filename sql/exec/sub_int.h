@@ -12,6 +12,7 @@ struct sql_sub_state {
 	struct arena *results;
 	struct sql_memo *memo; /* with captures, unless it is volatile */
 	struct val *value;     /* without arguments; NULL: it has not run */
+	struct str left;       /* the memo key of what `value` has compared */
 	uint64_t runs;
 	struct sql_hashed_exists *hashed, *listed;
 	struct err *failed;

@@ -5,6 +5,7 @@ from collections import namedtuple
 from . import applications, limits, tables
 from .conditions import LISTS, condition
 from .forms import FORMS, UNORDERED_FORMS, in_routine
+from .idioms import IDIOMS
 from .tables import OWN, ROWS
 
 # `before` runs first, and does not count. Runs with the same one share it.
@@ -188,6 +189,18 @@ def growing_unread_rows(r):
     return 1, False, on_both_sizes(layout_for(r, sql), seeking(r) + sql)
 
 
+def growing_idiom(r):
+    sql = r.pick(IDIOMS)
+    layout = r.pick({name: name for name in ("plain", "divided", "keyless")
+                     if tables.suits(name, sql)}, plain=4)
+    before = r.pick({"table": None, "updates": update_items,
+                     "inserts": lambda n: tables.insert(layout, OWN, n)}, table=2)
+    sql = seeking(r) + sql
+    if not before:
+        return 1, False, on_both_sizes(layout, sql)
+    return 1, False, [Run(f"{layout}_large", before(n), sql) for n in WRITES]
+
+
 def growing_list(r):
     where, form = r.pick(LISTS), r.pick(UNORDERED_FORMS)
     # The gateway tests the transaction's own rows, so these steps count.
@@ -282,6 +295,7 @@ FAMILIES = {
     "application writes": (growing_application_writes, 300),
     "triggers": (growing_triggers, 400),
     "batches": (growing_batch_writes, 30),
+    "idiom": (growing_idiom, 500),
     "list": (growing_list, 300),
     "unread rows": (growing_unread_rows, 150),
     "limit": (crossing("plain_large", limits.PLAIN), 100),

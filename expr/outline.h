@@ -2,7 +2,7 @@
  * means passing all before it. An *outline* remembers where the parts begin
  * that have been passed. Only the owner of a value knows how long its bytes
  * stay the same, so it keeps the outline, and functions ask for that by
- * address. */
+ * address. For other values the session compares the bytes with a copy. */
 #ifndef EXPR_OUTLINE_H
 #define EXPR_OUTLINE_H
 

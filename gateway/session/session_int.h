@@ -316,6 +316,8 @@ struct gw_types *gw_types_new(struct gw_session *s);
 /* Output functions cannot fail.  This returns the error of one that found no
  * label for an enum value since the last call. */
 struct err *gw_types_check(struct gw_types *t, struct arena *a);
+/* Frees what was kept for the expressions of the client's query. */
+void gw_types_end_query(struct gw_types *t);
 
 /* ---- session_names.c: lookups for the reg* types ---- */
 /* The functions take a struct gw_session as their argument. */

@@ -330,6 +330,7 @@ gw_session_report(struct gw_session *s)
 void
 gw_session_ready(struct gw_session *s)
 {
+	gw_types_end_query(s->types);
 	if (s->out_of_step || gw_activity_ending(s))
 		return;
 	gw_notify_deliver(s);

@@ -8,6 +8,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/layout.h"
 #include "gateway/session/nested.h"
+#include "gateway/session/recent_values.h"
 #include "gateway/session/session_int.h"
 #include "gateway/session/tid_handles.h"
 #include "gateway/session/txn/txn_definitions.h"
@@ -24,6 +25,7 @@ struct gw_types {
 	struct ex_user_types hook;
 	struct gw_session *session;
 	struct sql_domains *domains;
+	struct gw_recent_values *recent;
 	uint32_t lost; /* the enum of a value that had no label; 0: none */
 	bool in_json_cast;
 };
@@ -209,7 +211,16 @@ to_json_ev(void *arg, struct arena *a, struct val *v)
 static struct ex_outline *
 outline_ev(void *arg, struct str bytes)
 {
-	return gw_pl_outline(((struct gw_types *)arg)->session, bytes);
+	const struct gw_types *t = arg;
+	struct ex_outline *o = gw_pl_outline(t->session, bytes);
+
+	return o ? o : gw_recent_outline(t->recent, bytes);
+}
+
+void
+gw_types_end_query(struct gw_types *t)
+{
+	gw_recent_values_forget(t->recent);
 }
 
 struct gw_types *
@@ -235,6 +246,7 @@ gw_types_new(struct gw_session *s)
 	    .arg = t};
 	t->session = s;
 	t->domains = sql_domains_new(s->arena);
+	t->recent = gw_recent_values_new(s->arena);
 	ex_user_types_use(&t->hook);
 	return t;
 }

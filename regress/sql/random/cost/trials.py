@@ -68,6 +68,15 @@ VALUES = """a int[] := array(select generate_series(1, {0}));
     o jsonb := (select jsonb_object_agg('k' || g, g) from generate_series(1, {0}) g);
     d jsonb := jsonb_build_object('items', j, 'total', 1);
     n int := {0}; s bigint := 0; before bigint"""
+WHOLE = """array_agg(g) a, jsonb_agg(g) j, jsonb_object_agg('k' || g, g) o
+           from generate_series(1, {}) g"""
+SUBSCRIPTS = {
+    "array": "select sum(a[i]) from v, generate_subscripts(a, 1) i",
+    "set": "select sum(a[i]) from (select a, generate_subscripts(a, 1) i from v) s",
+    "element": "select count(j -> i) from v, generate_series(0, cardinality(a)) i",
+    "member": "select sum((o ->> k)::int) from v, jsonb_object_keys(o) k",
+    "several": "select count((j -> i) || (o -> ('k' || a[i]))) from v, unnest(a) i",
+}
 ACCESSES = {
     "element": "s := s + a[n - i];",
     "slice": "s := s + cardinality(a[n - i:n - i + 1]);",
@@ -225,6 +234,13 @@ def growing_value(r):
             raise notice 'steps: %', public.steps() - before;""")) for n in (400, 4000)]
 
 
+def growing_subscripts(r):
+    sql = r.pick(SUBSCRIPTS)
+    return 10, False, [
+        Run("events_small", "", f"with v as materialized (select {WHOLE.format(n)}) {sql}")
+        for n in (300, 3000)]
+
+
 def growing_loop(r):
     body = r.pick(ROUNDS)
     return 10, True, [
@@ -301,6 +317,7 @@ FAMILIES = {
     "limit": (crossing("plain_large", limits.PLAIN), 100),
     "partitions": (growing_partitions, 50),
     "value": (growing_value, 40),
+    "subscripts": (growing_subscripts, 10),
     "change": (growing_change, 40),
     "iterations": (growing_loop, 20),
     "huge": (crossing("huge_large", limits.HUGE), 2),

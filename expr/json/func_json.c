@@ -1,5 +1,6 @@
 /* Reading json and jsonb.  Both are text in memory, jsonb in canonical form. */
 #include "base/guard.h"
+#include "base/mutate.h"
 #include "expr/array/array.h"
 #include "expr/array/syntax.h"
 #include "expr/func_int.h"
@@ -277,19 +278,35 @@ same_scalar(struct str x, struct str y)
 static struct err *contains(
     const struct ex_ctx *ctx, struct str x, struct str y, int depth, bool *out);
 
+/* Canonical objects spell and order their keys alike, so the search for the
+ * next key resumes at `members`. Returns a NULL p if x lacks the key. */
+static struct str
+next_member(
+    struct arena *a, struct str x, struct json_iter *members, struct str key)
+{
+	struct str name, val;
+
+	if (!mutate("containment_passes_members") &&
+	    jsonb_outline_quoted_member(a, x, key, &val))
+		return val;
+	while (json_next(members, &name, &val))
+		if (str_eq(name, key))
+			return val;
+	return STR_NONE;
+}
+
 static struct err *
 object_contains(
     const struct ex_ctx *ctx, struct str x, struct str y, int depth, bool *out)
 {
 	struct json_iter it = json_iter(y), members = json_iter(x);
-	struct str key, val, name, mine;
+	struct str key, val;
 
-	/* Canonical objects spell and order their keys alike. */
 	*out = true;
 	while (*out && json_next(&it, &key, &val)) {
-		do
-			*out = json_next(&members, &name, &mine);
-		while (*out && !str_eq(name, key));
+		struct str mine = next_member(ctx->arena, x, &members, key);
+
+		*out = mine.p != NULL;
 		if (*out)
 			TRY(contains(ctx, mine, val, depth, out));
 	}

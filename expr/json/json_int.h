@@ -46,6 +46,8 @@ bool jsonb_find_member(struct str v, struct str name, struct str *out);
 bool jsonb_outline_element(struct str v, int64_t i, struct str *out);
 bool jsonb_outline_member(
     struct arena *a, struct str v, struct str name, struct str *out);
+bool jsonb_outline_quoted_member(
+    struct arena *a, struct str v, struct str key, struct str *out);
 bool jsonb_outline_length(struct str v, int64_t *out);
 
 /* The text of a raw string; false when malformed. */

@@ -89,15 +89,12 @@ compare_key(struct arena *a, const struct ex_outline *o, struct str v,
 
 /* A binary search, which extends the outline only while the name is beyond it.
  */
-bool
-jsonb_outline_member(
-    struct arena *a, struct str v, struct str name, struct str *out)
+static bool
+find_member(struct arena *a, struct ex_outline *o, struct str v,
+    struct str name, struct str *out)
 {
-	struct ex_outline *o = outline_of(v, JSON_OBJECT);
 	uint32_t low = 0, high;
 
-	if (!o)
-		return false;
 	for (high = o->n - 1; low < o->n - 1 ? low < high : !o->complete;) {
 		uint32_t middle = low + (high - low) / 2;
 		int order;
@@ -119,4 +116,24 @@ jsonb_outline_member(
 	}
 	*out = STR_NONE;
 	return true;
+}
+
+bool
+jsonb_outline_member(
+    struct arena *a, struct str v, struct str name, struct str *out)
+{
+	struct ex_outline *o = outline_of(v, JSON_OBJECT);
+
+	return o && find_member(a, o, v, name, out);
+}
+
+bool
+jsonb_outline_quoted_member(
+    struct arena *a, struct str v, struct str key, struct str *out)
+{
+	struct ex_outline *o = outline_of(v, JSON_OBJECT);
+	struct str name;
+
+	return o && json_unquote(a, key, &name) &&
+	       find_member(a, o, v, name, out);
 }

@@ -97,6 +97,29 @@ BEGIN
         RAISE NOTICE '% % % %', jsonb_array_length(list), jsonb_array_length(doc -> 'one'), wrong, seen;
     END LOOP;
 END $$;
+-- Containment finds the members of a long object, also of one inside it.
+DO $$
+DECLARE
+    members jsonb; doc jsonb; part jsonb; found text;
+    parts jsonb[] := ARRAY['{}', '{"k1": 1}', '{"k1": 1.0}', '{"k1": 2}', '{"k300": 300, "k7": 7}', '{"k7": 7, "k301": 301}',
+        '{"k0": 0, "k7": 7}', '{"k2": 0, "k2": 2}', '{"k1": [1]}', '{"k1": "1"}', '{"": null}', '{"a": null}', '{"k1": null}',
+        '{"b\"c": [2, 2]}', '{"b\"c": 2}', '{"b\\c": {}, "b\nc": {"x": {}}}', '{"b\nc": {"x": {"y": 2}}}', '{"\u00e9": true}',
+        '{"zzzzzzzzz": 1}', '[]', '"k1"', 'null', NULL];
+BEGIN
+    FOR round IN 1..2 LOOP
+        SELECT jsonb_object_agg('k' || g, g * round) INTO members FROM generate_series(1, 300) g;
+        members := members || '{"": null, "b\"c": [1, 2], "b\\c": {"x": 1}, "b\nc": {"x": {"y": 1}}, "é": true}';
+        doc := jsonb_build_object('members', members, 'list', jsonb_build_array(1, members));
+        found := '';
+        FOREACH part IN ARRAY parts LOOP
+            found := concat(found, ' ', members @> part, part <@ members, members <@ part,
+                            doc @> jsonb_build_object('members', part), doc @> jsonb_build_object('list', jsonb_build_array(part)));
+        END LOOP;
+        RAISE NOTICE '%', found;
+        RAISE NOTICE '% % % %', members @> members, doc @> doc, members @> (members - 'k9'), members @> (members || '{"k99": 0}');
+        RAISE NOTICE '% % % %', members ?| '{x,NULL,k300}', members ?| '{x,NULL}', members ?& '{k1,NULL,k1,é}', members ?& '{k1,x}';
+    END LOOP;
+END $$;
 DROP TABLE lv_t;
 DROP FUNCTION lv_shuffle, lv_changed, lv_at, lv_next;
 DROP TYPE lv_pair;

@@ -66,7 +66,7 @@ VALUES = """a int[] := array(select generate_series(1, {0}));
     j jsonb := (select jsonb_agg(jsonb_build_object('id', g))
                 from generate_series(1, {0}) g);
     o jsonb := (select jsonb_object_agg('k' || g, g) from generate_series(1, {0}) g);
-    d jsonb := jsonb_build_object('items', j, 'total', 1);
+    d jsonb := jsonb_build_object('items', j, 'members', o, 'total', 1);
     n int := {0}; s bigint := 0; before bigint"""
 WHOLE = """array_agg(g) a, jsonb_agg(g) j, jsonb_object_agg('k' || g, g) o
            from generate_series(1, {}) g"""
@@ -90,6 +90,12 @@ ACCESSES = {
     "jsonb length": "s := s + jsonb_array_length(j);",
     "jsonb member": "s := s + (o ->> ('k' || n - i))::int;",
     "jsonb key": "s := s + (o ? ('k' || n - i))::int;",
+    "jsonb any key": "s := s + (o ?| array['x', 'k' || n - i])::int;",
+    "jsonb all keys": "s := s + (o ?& array['k' || n, 'k' || n - i])::int;",
+    "jsonb contains": "s := s + (o @> jsonb_build_object('k' || n - i, n - i))::int;",
+    "jsonb contained": "s := s + (jsonb_build_object('x' || i, i) <@ o)::int;",
+    "jsonb contains nested": """s := s + (d @> jsonb_build_object(
+        'members', jsonb_build_object('k' || n - i, n - i)))::int;""",
     "jsonb nested": "s := s + (d -> 'items' -> (n - i) ->> 'id')::int;",
     "jsonb subscript": "s := s + d['items'][n - i]['id']::int;",
     "jsonb path": "s := s + (d #>> array['items', (n - i)::text, 'id'])::int;",

@@ -21,6 +21,7 @@ struct gw_own_index {
 	struct gw_overlay_view rows, entries;
 	const struct gw_row_change *entry; /* the last one; NULL: none yet */
 	uint32_t range;                    /* of the scan's, those done */
+	struct cl_key_range rest; /* the keys that no seek has passed */
 	size_t bytes_max; /* of the entries of a hint; 0 for other scans */
 };
 
@@ -184,6 +185,7 @@ step(const struct gw_own_index *x)
 	if (what->n_among)
 		r = what->among[what->reverse ? what->n_among - 1 - x->range
 					      : x->range];
+	r = cl_range_intersection(r, x->rest);
 	if (what->reverse)
 		c = gw_overlay_row_below(
 		    x->entries, what->table->id, c ? c->key : r.end);
@@ -228,8 +230,8 @@ gw_own_index_next(struct gw_own_index *x, struct arena *a,
 }
 
 void
-gw_own_index_end_range(struct gw_own_index *x)
+gw_own_index_seek(struct gw_own_index *x, struct str bound)
 {
 	x->entry = NULL;
-	x->range++;
+	*(x->what->reverse ? &x->rest.end : &x->rest.start) = bound;
 }

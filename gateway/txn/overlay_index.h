@@ -23,8 +23,9 @@ struct err *gw_own_index_open(struct gw_stmt *s, struct arena *a,
  * May yield. */
 struct err *gw_own_index_next(struct gw_own_index *x, struct arena *a,
     const struct gw_row_change **out, struct str *key);
-/* Passes the remaining rows in the range of the last one. */
-void gw_own_index_end_range(struct gw_own_index *x);
+/* Continues at a bound beyond the last row: from it, or backwards below it. The
+ * bytes must last until the next call. */
+void gw_own_index_seek(struct gw_own_index *x, struct str bound);
 
 /* For a scan that only has hints. Sets *entries to those of an index of any
  * kind, or clears *has if they are not worth their time or memory. The value of

@@ -54,11 +54,10 @@ struct sql_scan {
 	struct gw_skip_guess *guess; /* or NULL */
 	bool
 	    doubts; /* `held` is a hidden row, after which the guess may fail */
-	/* Of a scan that wants the first rows of each range: the range of the
-	 * last row, the rows returned from it, and the request without the
-	 * ranges that have enough. */
-	uint32_t range;
-	uint64_t n_in_range;
+	struct gw_skip_tally *tally; /* or NULL */
+	/* Where the own rows resume after the last group that had enough, and
+	 * the request by primary key from there on. */
+	struct buf bound;
 	struct sql_scan_req *rest;
 	struct str prefix; /* of the pinned partition, where the range may be
 			    * more */
@@ -80,43 +79,27 @@ next_own(struct sql_scan *sc, struct arena *a)
 		   : NULL;
 }
 
-/* Counts n returned rows at this position. Returns whether the scan wants only
- * the first rows of each range, and this range has had them. */
-static bool
-fills_range(struct sql_scan *sc, struct str order, uint32_t n)
-{
-	const struct sql_scan_req *what = sc->what;
-	struct cl_skip skip = cl_skip_unpack(what->skip);
-	uint32_t range;
-
-	if (!skip.rows || skip.columns || skip.tie_columns ||
-	    mutate("own_ranges_read_whole"))
-		return false;
-	range = cl_ranges_at(what->among, what->n_among, order);
-	sc->n_in_range = n + (range == sc->range ? sc->n_in_range : 0);
-	sc->range = range;
-	return sc->n_in_range >= skip.rows;
-}
-
-/* As next_own, but passes the rest of the present range. */
+/* As next_own, but passes the rest of a group of a skip scan. */
 static struct err *
-next_own_range(struct sql_scan *sc, struct arena *a)
+next_own_group(
+    struct sql_scan *sc, struct arena *a, const struct cl_key_range *group)
 {
 	const struct sql_scan_req *what = sc->what;
+	struct str bound = what->reverse ? group->start : group->end;
 
 	sc->next = NULL;
-	if (what->index) {
-		gw_own_index_end_range(sc->own);
-		return next_own(sc, a);
-	}
-	if (what->reverse ? !sc->range : sc->range + 1 >= what->n_among)
+	if (!bound.len)
 		return NULL;
-	if (!sc->rest)
-		sc->rest = arena_dup(sc->arena, what, sizeof *what);
-	if (what->reverse)
-		sc->rest->end = what->among[sc->range - 1].end;
-	else
-		sc->rest->start = what->among[sc->range + 1].start;
+	sc->bound.len = 0;
+	buf_str(&sc->bound, bound);
+	bound = buf_view(&sc->bound);
+	if (what->index) {
+		gw_own_index_seek(sc->own, bound);
+	} else {
+		if (!sc->rest)
+			sc->rest = arena_dup(sc->arena, what, sizeof *what);
+		*(what->reverse ? &sc->rest->end : &sc->rest->start) = bound;
+	}
 	return next_own(sc, a);
 }
 
@@ -290,6 +273,8 @@ gw_overlay_scan_open(struct sql_source *s, struct arena *a,
 		gw_overlay_scan_close(sc);
 		return e;
 	}
+	if (sc->next && (sc->tally = gw_skip_tally_new(own, sc->what)))
+		buf_init(&sc->bound, own);
 	*out = sc;
 	return NULL;
 }
@@ -467,10 +452,28 @@ static struct err *
 settle_doubt(struct sql_scan *sc)
 {
 	sc->has_held = sc->doubts = false;
-	if (!sc->guess || fills_range(sc, sc->held.order, 0))
+	if (!sc->guess ||
+	    (sc->tally && gw_skip_tally_is_full(sc->tally, sc->held.order)))
 		return NULL;
 	gw_skip_guess_widen(sc->guess, sc->held.order);
 	return reopen(sc);
+}
+
+/* Returns the next own row, unless the filter rejects it or its group has had
+ * enough. */
+static struct err *
+give_own(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
+{
+	const struct cl_key_range *finished =
+	    sc->tally ? gw_skip_tally_finished(sc->tally, sc->next_order)
+		      : NULL;
+
+	*more = false;
+	if (finished)
+		return next_own_group(sc, a, finished);
+	TRY(gw_overlay_row_of(sc->os, a, &sc->what->read, sc->next, row, more));
+	row->order = arena_str(a, sc->next_order);
+	return next_own(sc, a);
 }
 
 /* By key. A change that the filter then rejects only costs its turn. */
@@ -499,19 +502,15 @@ merge_next(
 			TRY(settle_doubt(sc));
 			continue;
 		}
-		if (r < 0) {
-			fills_range(sc, sc->held.order, 1);
+		if (r < 0)
 			give_held(sc, a, row);
-			return NULL;
-		}
-		TRY(gw_overlay_row_of(
-		    sc->os, a, &sc->what->read, c, row, more));
-		row->order = arena_str(a, sc->next_order);
-		TRY(*more && fills_range(sc, sc->next_order, 1)
-			? next_own_range(sc, a)
-			: next_own(sc, a));
-		if (*more)
-			return NULL;
+		else
+			TRY(give_own(sc, a, row, more));
+		if (!*more)
+			continue;
+		if (sc->tally && !row->computed)
+			gw_skip_tally_add(sc->tally, row->order);
+		return NULL;
 	}
 }
 

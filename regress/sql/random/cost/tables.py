@@ -110,6 +110,20 @@ def events(_, rows):
               analyze event, staged"""
 
 
+def insert_facts(first, count):
+    return f"""insert into fact select abs(g) % 10, g, abs(g) % 9, abs(g) % 7,
+        abs(g) % 97 from generate_series({first}, {first + count - 1}) g"""
+
+
+def facts(_, rows):
+    yield f"""create table fact (part int, id int, up int, down int, amount int,
+            primary key (part, id));
+        {insert_facts(1, rows)};
+        create index on fact (up); create index on fact (down desc);
+        create table kind (id int primary key, amount int);
+        insert into kind select generate_series(0, 11); analyze fact, kind"""
+
+
 def huge(*_):
     yield f"""create table wide (id int primary key, a int, t text, tags int[]);
         insert into wide select g, g, 't', case when g % 100 = 0 then array[g] end
@@ -234,7 +248,8 @@ def ledger(_, rows):
 
 def statements(schema):
     layout, size = schema.split("_")
-    make = {"events": events, "huge": huge, "blog": blog, "ledger": ledger}
+    make = {"events": events, "huge": huge, "blog": blog, "ledger": ledger,
+            "facts": facts}
     yield f"create schema {schema}; set search_path = {schema}"
     yield from make.get(layout, items)(layout, SIZES[size])
     yield f"""grant usage on schema {schema} to public;

@@ -163,6 +163,27 @@ FIRST_ROWS = {
     "any": "select exists (select from item where id >= 40)",
 }
 
+# Conditions on `kind`, whose few keys recur in many rows of `fact`.
+KIND_TESTS = {
+    "in": "id in (select {0} from fact)",
+    "filtered in": "id in (select {0} from fact where amount < 90)",
+    "not in": "id not in (select {0} from fact where {0} is not null)",
+    "exists": "exists (select from fact where {0} = kind.id)",
+    "not exists": "not exists (select from fact where {0} = kind.id)",
+}
+KIND_FORMS = {
+    "select": "select id from kind where {}",
+    "update": "update kind set amount = 1 where {} returning id",
+    "delete": "delete from kind where {} returning id",
+    "lock": "select id from kind where {} for update",
+}
+FACT_WRITES = {
+    "table": None,
+    "inserts": lambda n: tables.insert_facts(OWN, n),
+    "early inserts": lambda n: tables.insert_facts(-n, n),
+    "updates": "update fact set amount = 1 where id <= {}".format,
+}
+
 
 def seeking(r):
     return r.pick({"free": "", "seeking": MUST_SEEK}, free=2)
@@ -278,6 +299,15 @@ def growing_batch_writes(r):
     return 1, False, [Run("plain_large", before(n), MUST_SEEK + sql) for n in WRITES]
 
 
+def growing_repeats(r):
+    before, test = r.pick(FACT_WRITES), r.pick(KIND_TESTS)
+    column = r.pick({"by key": "part", "by index": "up", "descending": "down"})
+    sql = r.pick(KIND_FORMS).format(test.format(column))
+    sql = seeking(r) + sql
+    return 1, False, ([Run("facts_large", before(n), sql) for n in WRITES]
+                      if before else on_both_sizes("facts", sql))
+
+
 def growing_change(r):
     sql, n = r.pick(applications.BULK), r.randrange(40, 130)
     return 10, False, [Run("blog_large", "", MUST_SEEK + sql.format(n=size))
@@ -318,6 +348,7 @@ FAMILIES = {
     "triggers": (growing_triggers, 400),
     "batches": (growing_batch_writes, 30),
     "idiom": (growing_idiom, 500),
+    "repeats": (growing_repeats, 100),
     "list": (growing_list, 300),
     "unread rows": (growing_unread_rows, 150),
     "limit": (crossing("plain_large", limits.PLAIN), 100),

@@ -403,8 +403,9 @@ try_join(struct sql_exec *x, const struct sql_query **q, const struct expr *e,
 	if (!looks_up && (fallible || list.rows <= LIST_ROWS_MAX ||
 			     !may_join_whole(x, *q, r->query)))
 		return NULL;
-	/* A lookup can then skip all rows of a value but the first. */
-	if (looks_up && sql_list_repeats(x, sub)) {
+	/* The nodes can then skip all rows of a value but the first. */
+	if (sql_list_repeats(x, sub) &&
+	    (looks_up || !mutate("joined_list_repeats"))) {
 		r->query = arena_dup(x->arena, r->query, sizeof *r->query);
 		r->query->distinct = true;
 	}

@@ -1,5 +1,6 @@
 #include "gateway/schema/checks.h"
 
+#include "base/mutate.h"
 #include "expr/fold.h"
 #include "expr/index.h"
 #include "gateway/schema/change.h"
@@ -7,6 +8,7 @@
 #include "gateway/schema/pending.h"
 #include "sql/bind/check.h"
 #include "sql/bind/system.h"
+#include "sql/exec/constraint/check_proof.h"
 
 const struct cl_check *
 gw_checks_find(const struct cl_check *list, uint32_t n, struct str name)
@@ -133,6 +135,10 @@ gw_validate_rows(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
 	/* A scan alone would miss a write that is in the log but not applied.
 	 */
 	TRY(gw_await_old_writes(s, a, v->table->id));
+	*violated = false;
+	if (v->trusts_checks && sql_checks_prove(a, env, v) &&
+	    !mutate("checks_prove_nothing"))
+		return NULL;
 	s->as_role = 0;
 	gw_change_pin(s, &pin);
 	e = sql_validate_rows(a, env, gw_stmt_source(s, a, env), v, violated);

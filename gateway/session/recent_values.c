@@ -20,7 +20,8 @@ struct value {
 	uint32_t searches;
 	struct arena *arena; /* of the rest; may be NULL */
 	const char *copy;    /* NULL: there is none yet */
-	struct map *outlines; /* of the copy and its parts, by offset and length */
+	struct map
+	    *outlines; /* of the copy and its parts, by offset and length */
 };
 
 struct gw_recent_values {

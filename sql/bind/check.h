@@ -62,6 +62,7 @@ struct sql_validation {
 	/* If set, it gets each row instead, with the computed columns. */
 	struct err *(*visit)(void *arg, const struct ex_ctx *row);
 	void *arg;
+	bool trusts_checks;            /* see sql_checks_prove */
 	bool in_snapshot;              /* as in struct sql_read */
 	struct sql_position *position; /* may be NULL */
 };

@@ -150,3 +150,20 @@ sql_part_constraint(struct arena *a, const struct sql_env *env,
 	}
 	return NULL;
 }
+
+bool
+sql_part_is_interval(const struct expr *level)
+{
+	const struct sql_part_call *call =
+	    (const struct sql_part_call *)(const void *)level->u.func;
+	const struct sql_part_node *node = call->node;
+
+	ASSERT(level->node == EX_CALL && level->u.func->fn == run_call);
+	if (node->key.strategy != 'r' || node->key.n != 1 ||
+	    !node->key.columns[0])
+		return false;
+	for (uint32_t i = 0; i < node->n_bounded; i++)
+		if (node->children[i]->table->id == call->partition)
+			return true;
+	return false;
+}

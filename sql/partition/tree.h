@@ -166,6 +166,9 @@ struct err *sql_part_expand(struct sql_bind *b, struct sql_rel *r);
 /* Binds tableoid of a partitioned table, which follows from the row. */
 struct err *sql_part_tableoid(struct sql_bind *b, struct sql_query *q,
     struct sql_rel *r, struct expr **out);
+/* Whether this conjunct of a partition constraint, if it is true for two values
+ * of its column, is true for all between them. */
+bool sql_part_is_interval(const struct expr *level);
 /* The partition constraint of t, with those of its ancestors, over its row.
  * *out is NULL if t is no partition. */
 struct err *sql_part_constraint(struct arena *a, const struct sql_env *env,

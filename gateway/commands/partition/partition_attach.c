@@ -256,7 +256,8 @@ validate(struct gw_portal *p, uint32_t oid, bool is_default)
 	TRY(gw_partition_refresh(p, oid, &top));
 	all = sql_part_tables(p->arena, p->env.catalog, top, &n);
 	for (uint32_t i = 0; i < n; i++) {
-		struct sql_validation v = {.table = all[i]};
+		struct sql_validation v = {
+		    .table = all[i], .trusts_checks = true};
 		struct expr *condition;
 		bool violated;
 

@@ -218,8 +218,9 @@ gw_alter_drop_expression(
 struct err *
 gw_alter_check_not_null(struct gw_alter_run *x, const char *column)
 {
-	const struct sql_validation v = {
-	    .table = x->t, .column = cl_table_column(x->t, str_c(column))};
+	const struct sql_validation v = {.table = x->t,
+	    .column = cl_table_column(x->t, str_c(column)),
+	    .trusts_checks = true};
 	struct err *e;
 	bool violated;
 

@@ -90,12 +90,12 @@ def writers_of_the_same_rows_get_no_deadlock() -> None:
 def a_change_that_cannot_sort_its_rows_reads_them_in_key_order() -> None:
     cur = cluster.connect().cursor()
     cur.execute("""
-        create table many (id int primary key, n int) with (sharding = 'hash');
-        insert into many select generate_series(1, 3000), 0;
+        create table unsorted (id int primary key, n int) with (sharding = 'hash');
+        insert into unsorted select generate_series(1, 3000), 0;
         create function next_of(n int) returns int language plpgsql
             as 'begin return n + 1; end'""")
-    for change in ("update many set n = next_of(n)",
-                   "update many set n = k from (values (1)) v (k) where n <> k"):
+    for change in ("update unsorted set n = next_of(n)",
+                   "update unsorted set n = k from (values (1)) v (k) where n <> k"):
         cur.execute(f"begin; {change} returning id")
         check([row[0] for row in cur] == list(range(1, 3001)), change)
         cur.execute("rollback")

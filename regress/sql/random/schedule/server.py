@@ -10,8 +10,10 @@ from .model import NAMES, PROBE, is_ddl
 
 VACUUM_EVERY = 50  # schemas
 TABLE = re.compile(r"create table (\w+) \(")
+# An incomplete swap of the schemas leaves one of them as tmp.
 RELATIONS = """from pg_class c where relkind in ('r', 'p', 'v', 'm')
-    and relnamespace in ('app'::regnamespace, 'aux'::regnamespace)"""
+    and relnamespace in (select oid from pg_namespace
+                         where nspname in ('app', 'aux', 'tmp'))"""
 # The servers may choose different names for the parts of a table.
 DEFINITIONS = """select c.oid::regclass, relkind, relrowsecurity,
     array(select concat_ws(' ', attname, format_type(atttypid, atttypmod), attnotnull,

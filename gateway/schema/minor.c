@@ -218,12 +218,21 @@ same_sql(const struct cl_stored_sql *x, const struct cl_stored_sql *y)
 	return x && y ? str_eq(x->text, y->text) : x == y;
 }
 
+/* The same text can name other tables at another time. */
+static bool
+same_query(const struct cl_stored_sql *x, const struct cl_stored_sql *y)
+{
+	return x && y && same_sql(x, y) && x->now_us == y->now_us;
+}
+
 static bool
 keeps_part_of_table(const struct cl_table *was, const struct gw_dependency *d)
 {
 	const struct cl_table *is = &d->object->u.table;
 	const struct cl_column *old, *c;
 
+	if (d->part == CL_SUB_WHOLE && is->query)
+		return was->id == is->id && same_query(was->query, is->query);
 	/* A bound names the labels of an enum without needing it. */
 	if (d->part == CL_SUB_WHOLE ||
 	    !same_sql(was->partitioning.bound, is->partitioning.bound))
@@ -260,10 +269,8 @@ keeps_part(const struct cl_object *was, const struct gw_dependency *d)
 		       d->on->kind == CL_ROUTINE;
 	case CL_VIEW:
 		return d->part == CL_SUB_WHOLE &&
-		       same_sql(
-			   &was->u.view.definition, &is->u.view.definition) &&
-		       was->u.view.definition.now_us ==
-			   is->u.view.definition.now_us;
+		       same_query(
+			   &was->u.view.definition, &is->u.view.definition);
 	default:
 		return false;
 	}
@@ -282,7 +289,9 @@ is_changed_in_one_step(const struct gw_dependency *d)
 		return d->on->u.type.form == CL_ENUM;
 	case CL_TABLE:
 	case CL_VIEW:
-		return d->object->kind != CL_TABLE && !d->type;
+		return (d->object->kind != CL_TABLE ||
+			   gw_is_matview(d->object)) &&
+		       !d->type;
 	default:
 		return false;
 	}

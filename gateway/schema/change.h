@@ -35,6 +35,7 @@ struct gw_change {
 	/* A table whose writers stop for a rewrite, and its copy; or 0. The
 	 * change first waits for the readers, so that writers need not. */
 	uint32_t rewritten, copy;
+	uint32_t altered; /* a table that ALTER TABLE sets, perhaps as it was */
 	/* The tables of gw_assume_empty, and whether a try was wrong about one.
 	 */
 	uint32_t *empty, n_empty, empty_cap;

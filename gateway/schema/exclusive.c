@@ -73,7 +73,8 @@ redefines_table(const struct search *x, const struct cl_table *was)
 {
 	const struct gw_change *ch = x->change;
 
-	if (was->id == ch->rewritten || !cl_catalog_table(x->outcome, was->id))
+	if (was->id == ch->rewritten || was->id == ch->altered ||
+	    !cl_catalog_table(x->outcome, was->id))
 		return true;
 	return !was->query &&
 	       !sql_table_is_unchanged(ch->own, ch->base, x->outcome, was->id);

@@ -65,19 +65,28 @@ gw_util_reparse(struct gw_portal *p, struct gw_statement *st)
 	return NULL;
 }
 
-/* Above READ COMMITTED, PREPARE counts as a query of the block, as in
- * PostgreSQL. The statement then runs on the tables that it was prepared for.
- */
+/* PREPARE counts as a query of the block, as in PostgreSQL. The statement then
+ * runs on the tables that it was prepared for. */
 static struct err *
 plan_in_block(
     struct gw_session *s, struct gw_portal *p, struct gw_statement *st)
 {
+	bool outdated;
+
 	TRY(gw_statement_plan(s, st, p->arena));
-	if (!s->overlay || !gw_settings_derived(s->settings)->serializable ||
-	    !st->plan || sql_written_for(p->arena, &p->env, SQL_RELEASE_11))
+	if (!s->overlay || sql_written_for(p->arena, &p->env, SQL_RELEASE_11))
 		return NULL;
-	TRY(gw_portal_use_to_read(
-	    p, st->plan->catalog, st->plan->prepared->needs));
+	while (st->plan) {
+		TRY(gw_portal_use_to_read(p, st->plan->catalog,
+		    st->plan->prepared->needs, &outdated));
+		if (!outdated)
+			break;
+		gw_plan_unref(st->plan);
+		st->plan = NULL;
+		TRY(gw_statement_plan(s, st, p->arena));
+	}
+	if (!st->plan || !gw_settings_derived(s->settings)->serializable)
+		return NULL;
 	TRY(gw_txn_snapshot_query(s, p));
 	gw_txn_snapshot_drop(p);
 	return NULL;

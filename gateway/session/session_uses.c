@@ -513,7 +513,7 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
 
 struct err *
 gw_portal_use_to_read(struct gw_portal *p, const struct cl_catalog *c,
-    const struct sql_need *needs)
+    const struct sql_need *needs, bool *outdated)
 {
 	struct sql_need *reads = NULL;
 
@@ -524,7 +524,7 @@ gw_portal_use_to_read(struct gw_portal *p, const struct cl_catalog *c,
 		n->next = reads;
 		reads = n;
 	}
-	return gw_portal_use(p, c, reads, &(bool){0});
+	return gw_portal_use(p, c, reads, outdated);
 }
 
 static bool

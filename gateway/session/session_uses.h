@@ -16,7 +16,7 @@ struct err *gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
 /* As above, but notes each relation as read, whatever the statement would do.
  */
 struct err *gw_portal_use_to_read(struct gw_portal *p,
-    const struct cl_catalog *c, const struct sql_need *needs);
+    const struct cl_catalog *c, const struct sql_need *needs, bool *outdated);
 /* The same for a sequence that the running statement is about to change. */
 struct err *gw_session_use_sequence(
     struct gw_session *s, struct arena *a, uint32_t oid);

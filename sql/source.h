@@ -382,6 +382,10 @@ struct sql_source_ops {
 	 * is only a hint, and does not yield. May be NULL: no. */
 	bool (*is_changing)(
 	    struct sql_source *s, struct arena *a, const struct cl_table *t);
+	/* A foreign key is about to write the partition `t` of its table `top`,
+	 * or else to lock rows there. Does not yield. May be NULL. */
+	void (*enter_partition)(struct sql_source *s,
+	    const struct cl_table *top, const struct cl_table *t, bool writes);
 	/* Another number than the last time if others have, or may have,
 	 * written to the table in these places since. Not if the source lags.
 	 */

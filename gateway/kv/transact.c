@@ -308,15 +308,15 @@ attempt(struct gw_stmt *s, struct arena *a, struct gw_transact *c,
 		send_request(s, a, &what, c);
 }
 
-/* Whether the write requires a version of the held row. */
+/* Whether the write requires a version of that row, or without a key of any. */
 static bool
-has_read_held(const struct gw_transact *c)
+has_read(const struct gw_transact *c, struct str key)
 {
 	for (const struct gw_part *p = c->parts;
 	     !c->slice && p < c->parts + c->n_parts; p++)
 		for (uint32_t i = 0; i < p->n_conds; i++)
 			if (p->conds[i].kind == CL_COND_STAMP &&
-			    str_eq(p->conds[i].key, c->held->rows->key))
+			    (!key.len || str_eq(p->conds[i].key, key)))
 				return true;
 	return false;
 }
@@ -329,7 +329,10 @@ await_row(struct gw_awaited *w, struct gw_transact *c)
 	struct gw_stmt *s = w->stmt;
 	bool violates;
 
-	c->gave_up = c->patience == GW_WAITS_NEVER;
+	c->gave_up =
+	    c->patience == GW_WAITS_NEVER ||
+	    (c->patience == GW_WAITS_NOT_FOR_PARENT &&
+		c->held->failed == CL_ROW_KEY_SHARE && has_read(c, STR_NONE));
 	if (c->patience == GW_WAITS_ONCE)
 		c->patience = GW_WAITS_NEVER;
 	violates = c->gave_up || (!c->slice && gw_rowlocks_parent_missing(
@@ -338,8 +341,8 @@ await_row(struct gw_awaited *w, struct gw_transact *c)
 				      : gw_awaited_find_duplicate(w, c->held,
 					    c->parts, c->n_parts, &violates);
 	if (!violates && !c->err)
-		c->err = gw_awaited_add(
-		    w, c->held, has_read_held(c) ? &violates : NULL);
+		c->err = gw_awaited_add(w, c->held,
+		    has_read(c, c->held->rows->key) ? &violates : NULL);
 	if (violates && !c->err) {
 		end_violated(c);
 		return false;

@@ -14,7 +14,13 @@ struct gw_staged_look {
 };
 
 /* How often a commit waits for a locked row. */
-enum gw_patience { GW_WAITS_ALWAYS, GW_WAITS_ONCE, GW_WAITS_NEVER };
+enum gw_patience {
+	GW_WAITS_ALWAYS,
+	GW_WAITS_ONCE,
+	GW_WAITS_NEVER,
+	/* Always, except for a parent if it changes rows that exist. */
+	GW_WAITS_NOT_FOR_PARENT
+};
 
 struct gw_transact {
 	/* By the caller. */

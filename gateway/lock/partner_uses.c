@@ -43,3 +43,16 @@ gw_letter_spares_partner(const struct gw_worker *w,
 	}
 	return t != NULL;
 }
+
+void
+gw_partner_use_ancestors(const struct gw_stmt *s, const struct cl_table *top,
+    const struct cl_table *t, bool writes)
+{
+	if (!gw_uses_is_strict(s))
+		return;
+	while (t->id != top->id &&
+	       (t = cl_table_by_oid(s->catalog, t->partitioning.parent)))
+		if (!gw_view_bars_locks(s->view, s->worker, t->id))
+			(writes ? gw_uses_write_below : gw_uses_lock_rows)(
+			    s, t);
+}

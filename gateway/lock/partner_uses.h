@@ -14,5 +14,10 @@ bool gw_letter_replaces_child(
  * partitions of this table. */
 bool gw_letter_spares_partner(const struct gw_worker *w,
     const struct cl_users_get *m, uint32_t oid, bool needs_rows, bool routes);
+/* A foreign key of `top` writes its partition `t`, or else locks rows there. In
+ * a strict session that is a use of the tables from `top` down, as if the
+ * statement had named it. It passes a table that has a hold. */
+void gw_partner_use_ancestors(const struct gw_stmt *s,
+    const struct cl_table *top, const struct cl_table *t, bool writes);
 
 #endif

@@ -348,6 +348,17 @@ only_locks_child(const struct gw_stmt *s, const struct sql_read *what)
 		   CL_ROW_SHARE_MODE;
 }
 
+static struct err *
+await_shown_lock(
+    struct gw_stmt *s, struct arena *a, const struct sql_read *what)
+{
+	TRY(gw_table_await_read(s, a, what, 0));
+	return cl_catalog_table(
+		   gw_view_now(s->view, s->worker), what->table->id)
+		   ? NULL
+		   : gw_propose_stale(s, a);
+}
+
 /* The lasting gate of a table lock shows its barriers without a request. It
  * stops cursors if the lock stops readers, and loads if it stops writers. */
 struct err *
@@ -367,10 +378,30 @@ gw_table_await_early(
 	    !gw_gates_keep(s->view->uses, cl_table_oid(t),
 		gw_table_intent(s, &what) ? GW_TO_LOAD : GW_TO_OPEN_CURSOR))
 		return NULL;
-	TRY(gw_table_await_read(s, a, &what, 0));
-	return cl_catalog_table(gw_view_now(s->view, s->worker), t->id)
-		   ? NULL
-		   : gw_propose_stale(s, a);
+	return await_shown_lock(s, a, &what);
+}
+
+struct err *
+gw_table_await_insert(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	const struct cl_table **all = &t;
+	uint32_t n = 1;
+
+	if (!has_session(s) || !gw_gates_any(s->view->uses) ||
+	    !gw_gates_keep(s->view->uses, cl_table_oid(t),
+		GW_TO_LOAD | GW_TO_WRITE_LOCKED))
+		return NULL;
+	if (t->partitioning.strategy)
+		all = cl_descendants(a, s->catalog, t, &n);
+	for (uint32_t i = 0; i < n; i++) {
+		const struct sql_read what = {
+		    .table = all[i], .in_snapshot = true};
+
+		if (!all[i]->partitioning.strategy && gw_table_intent(s, &what))
+			TRY(await_shown_lock(s, a, &what));
+	}
+	return NULL;
 }
 
 struct err *

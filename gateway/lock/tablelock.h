@@ -84,6 +84,10 @@ struct err *gw_table_await_read(struct gw_stmt *s, struct arena *a,
  * a schema hold, if it is a cursor or t is a partition or child. */
 struct err *gw_table_await_early(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* The same for the target of an INSERT, which may write no row, and so meet no
+ * barrier. */
+struct err *gw_table_await_insert(
+    struct gw_stmt *s, struct arena *a, const struct cl_table *t);
 /* The same for the tables that a query names. */
 struct err *gw_table_await_named(
     struct gw_stmt *s, struct arena *a, const struct sql_need *needs);

@@ -297,7 +297,8 @@ reach_table(const struct gw_stmt *s, const struct cl_table *t, unsigned to)
 		if (to != GW_TO_WRITE)
 			return;
 		(void)note_access(s->view->uses, &x->change);
-		x->without_key |= !s->alone && !cl_table_has_key(t);
+		x->without_key |= !s->alone && !cl_table_has_key(t) &&
+				  !t->partitioning.strategy;
 	}
 }
 
@@ -305,6 +306,20 @@ void
 gw_uses_lock_rows(const struct gw_stmt *s, const struct cl_table *t)
 {
 	reach_table(s, t, GW_TO_WRITE | GW_TO_LOCK_ROWS);
+}
+
+void
+gw_uses_write_below(const struct gw_stmt *s, const struct cl_table *t)
+{
+	reach_table(s, t, GW_TO_WRITE);
+}
+
+bool
+gw_uses_is_strict(const struct gw_stmt *s)
+{
+	const struct gw_uses *u = s->view ? s->view->uses : NULL;
+
+	return u && u->session->is_strict(u->arg);
 }
 
 void

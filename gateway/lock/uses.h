@@ -36,6 +36,8 @@ struct gw_uses_ops {
 	/* Whether it can also afford to restart at any partition that it
 	 * reaches. */
 	bool (*routes_rows)(void *arg);
+	/* Whether it is above compatibility level 11. */
+	bool (*is_strict)(void *arg);
 };
 
 /* Lives in `a`, and needs gw_uses_close before that is freed. */
@@ -55,6 +57,8 @@ bool gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to);
 /* For a table in which a statement locks a row, perhaps without naming it. A
  * gate on that table also covers the one that the statement names. */
 void gw_uses_lock_rows(const struct gw_stmt *s, const struct cl_table *t);
+/* The same for a partitioned table, if it writes one of the partitions. */
+void gw_uses_write_below(const struct gw_stmt *s, const struct cl_table *t);
 /* The same for one that it writes, or that loses a referenced key. A change may
  * have passed the statement, so this may return an error for it to restart
  * after a wait at the gate. */
@@ -70,6 +74,8 @@ void gw_uses_search(
     const struct gw_stmt *s, const struct cl_table *t, bool changes);
 /* Returns the partition of that error once, and otherwise 0. */
 uint32_t gw_uses_take_gated(struct gw_uses *u);
+/* Returns the session's `is_strict`; false for a statement without one. */
+bool gw_uses_is_strict(const struct gw_stmt *s);
 /* Returns whether the statement that has entered last opens a cursor. */
 bool gw_uses_opens_cursor(const struct gw_uses *u);
 /* Returns whether the running statement can restart without a trace. */

@@ -342,6 +342,7 @@ exclude_users(
 	struct gw_stmt *s = ch->stmt;
 	struct err *e;
 
+	w->keeps_writers = s->pending->is_strict && !gw_pending_wait_limit(s);
 	for (uint32_t i = 0; i < w->n_tables; i++) {
 		if (!is_held_against_locks(ch, w->tables[i]->id))
 			(w->spared[i] ? gw_affected_changers
@@ -350,8 +351,10 @@ exclude_users(
 		/* Users may have passed the transaction's LOCK TABLE, and wait
 		 * for it now. The lock of REFRESH stops no user. */
 		if (!w->tables[i]->query &&
-		    gw_pending_has_locked(s, w->tables[i]->id))
+		    gw_pending_has_locked(s, w->tables[i]->id)) {
 			w->overtakes = GW_STAKE_TRANSACTION;
+			w->keeps_writers = false;
+		}
 	}
 	if (*gate && gw_gate_covers(*gate, w))
 		return NULL;

@@ -375,11 +375,14 @@ put_user(struct round *r, struct map *users, const struct cl_user *u)
 static bool
 may_overtake(const struct round *r, const struct cl_user *u)
 {
-	if (r->w->what->keeps_order && u->stake == GW_STAKE_TRANSACTION &&
-	    gw_uses_wanted(&r->letter, u->oid) & GW_MAY_READ_AGAIN)
+	const struct gw_user_wait *x = r->w->what;
+	unsigned kept = (x->keeps_order ? GW_MAY_READ_AGAIN : 0) |
+			(x->keeps_writers ? GW_HAS_CHANGED : 0);
+
+	if (u->stake == GW_STAKE_TRANSACTION &&
+	    gw_uses_wanted(&r->letter, u->oid) & kept)
 		return false;
-	return u->stake <= r->w->what->overtakes &&
-	       !mutate("waiting_user_awaited");
+	return u->stake <= x->overtakes && !mutate("waiting_user_awaited");
 }
 
 /* Behind a gate, a cycle may run through this attempt's own locks, and so it

@@ -21,6 +21,8 @@ struct gw_user_wait {
 	enum gw_stake overtakes;
 	/* But a block that would see two definitions is not (exclusive.h). */
 	bool keeps_order;
+	/* Nor is a writer that no barrier would then protect. */
+	bool keeps_writers;
 	/* Tables that get barriers, and a lock of `mode` at the lock manager.
 	 */
 	const struct cl_table *const *tables;

@@ -360,12 +360,18 @@ routes_rows(void *arg)
 	       writes_without_with(p->st->stmt);
 }
 
+static bool
+is_strict(void *arg)
+{
+	return reads_strictly(gw_session_of(arg));
+}
+
 void
 gw_session_uses_open(struct gw_session *s)
 {
 	static const struct gw_uses_ops ops = {has_cursor_on, has_pruned,
 	    can_restart, waits_early, stores_type, needs_unread,
-	    stays_restartable, routes_rows};
+	    stays_restartable, routes_rows, is_strict};
 
 	s->relations = gw_pending_view(s->pending)->uses =
 	    gw_uses_open(s->w, s->arena, &s->ops, &ops, s);

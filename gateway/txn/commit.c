@@ -910,7 +910,8 @@ confirm_violation(struct gw_stmt *s, struct arena *a, struct gw_commit *c,
 {
 	const struct gw_row_change *dup = taken(s, a, c, answer);
 	struct gw_duplicates d = {gw_source_new(a, s), a, c->env,
-	    dup ? dup->table->t : NULL, c->never_waits ? lost : NULL};
+	    dup ? dup->table->t : NULL,
+	    c->patience == GW_WAITS_NEVER ? lost : NULL};
 	bool found = true;
 	struct err *e = NULL;
 
@@ -939,7 +940,7 @@ gw_commit_statement(
 	if (c->n == 0)
 		return NULL;
 	t = gw_commit_transact(s, a, c, NULL);
-	t.patience = c->never_waits ? GW_WAITS_NEVER : GW_WAITS_ALWAYS;
+	t.patience = c->patience;
 	carry_out(s, a, c, &t);
 	if (t.gave_up) {
 		(void)gw_rowlocks_of(s);

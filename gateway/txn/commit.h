@@ -44,9 +44,9 @@ struct gw_commit {
 	uint32_t entry_tables; /* `view` has the rows of those born before */
 	uint64_t sent_seq; /* gw_commit_share leaves out the changes up to it */
 	struct gw_early_watch *watches; /* kv/watch.h; may be NULL */
-	/* By the caller of gw_commit_statement: a locked row counts as a lost
-	 * race, after which the statement takes row locks. */
-	bool never_waits;
+	/* By the caller of gw_commit_statement: a locked row that it does not
+	 * wait for counts as a lost race, after which it takes row locks. */
+	enum gw_patience patience;
 };
 
 /* Shares the write set out over the groups that the newest catalog names, in

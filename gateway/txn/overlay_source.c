@@ -12,6 +12,7 @@
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/source_network.h"
 #include "gateway/kv/xmin.h"
+#include "gateway/lock/partner_uses.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
 #include "gateway/txn/ahead.h"
@@ -73,6 +74,8 @@ overlay_reach(
 
 	if (what->n_ranges)
 		TRY(gw_table_await_early(os->src.stmt, a, what->table));
+	else if (!what->n_keys && gw_uses_is_strict(os->src.stmt))
+		TRY(gw_table_await_insert(os->src.stmt, a, what->table));
 	TRY(gw_overlay_pinned(os, a, what->table, &p));
 	if (p)
 		TRY(gw_pins_reach(os->rules.pins, a, p, what));
@@ -293,6 +296,14 @@ overlay_is_changing(
 		       stmt->view->uses, cl_table_oid(t), GW_TO_LOAD));
 }
 
+static void
+overlay_enter_partition(struct sql_source *s, const struct cl_table *top,
+    const struct cl_table *t, bool writes)
+{
+	gw_partner_use_ancestors(
+	    gw_overlay_source_of(s)->src.stmt, top, t, writes);
+}
+
 /* Each uncommitted write counts as a new row. */
 static uint64_t
 overlay_table_rows(struct sql_source *s, const struct cl_table *t)
@@ -351,6 +362,7 @@ static const struct sql_source_ops overlay_ops = {
     .has_written = overlay_has_written,
     .wrote_row = overlay_wrote_row,
     .is_changing = overlay_is_changing,
+    .enter_partition = overlay_enter_partition,
     .follow = gw_source_follow,
     .lock_mark = gw_overlay_lock_mark,
     .unlock_since = gw_overlay_unlock_since,

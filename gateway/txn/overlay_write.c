@@ -788,18 +788,23 @@ gw_all_done(const struct sql_write *w, size_t n)
 /* A commit waits for rows in any order. So a statement that needs an order
  * writes its rows again instead, this time with locks. DO NOTHING must also
  * wait for a key before it skips later rows; it has locks once it has skipped
- * one. */
-static bool
-waits_in_order(
+ * one. An UPDATE has its rows before it waits for their parents. */
+static enum gw_patience
+patience_of(
     const struct gw_overlay_source *os, const struct sql_write *w, size_t n)
 {
 	const struct gw_stmt *s = os->src.stmt;
 
 	if (!s->alone || os->src.base.bit_by_bit)
-		return false;
+		return GW_WAITS_ALWAYS;
 	if (s->locks)
-		return os->claims_unlocked;
-	return n && w->order == SQL_IN_GIVEN_ORDER && !os->wrote && !os->relied;
+		return os->claims_unlocked ? GW_WAITS_NEVER : GW_WAITS_ALWAYS;
+	if (n && w->order == SQL_IN_GIVEN_ORDER && !os->wrote && !os->relied)
+		return GW_WAITS_NEVER;
+	return !s->atomic_locks && gw_uses_is_strict(s) &&
+		       gw_uses_can_restart(s->view->uses)
+		   ? GW_WAITS_NOT_FOR_PARENT
+		   : GW_WAITS_ALWAYS;
 }
 
 /* Applies what is in the overlay, which is empty then. */
@@ -817,7 +822,7 @@ apply(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 		e = gw_commit_parts(os->src.stmt, own, os->env,
 		    gw_overlay_now(os->overlay), &c);
 		c.watches = os->watches;
-		c.never_waits = waits_in_order(os, w, n);
+		c.patience = patience_of(os, w, n);
 		os->watches = NULL;
 		if (!e)
 			e = gw_commit_statement(os->src.stmt, own, &c, &lost);

@@ -253,6 +253,14 @@ route_is_changing(
 	       sql_is_changing(router_of(s)->shared, a, t);
 }
 
+static void
+route_enter_partition(struct sql_source *s, const struct cl_table *top,
+    const struct cl_table *t, bool writes)
+{
+	if (!cl_id_is_temp(t->id))
+		sql_enter_partition(router_of(s)->shared, top, t, writes);
+}
+
 /* ---- writes ---- */
 
 static bool
@@ -436,6 +444,7 @@ static const struct sql_source_ops router_ops = {
     .has_written = route_has_written,
     .wrote_row = route_wrote_row,
     .is_changing = route_is_changing,
+    .enter_partition = route_enter_partition,
     .follow = gw_source_follow,
     .lock_mark = route_lock_mark,
     .unlock_since = route_unlock_since,

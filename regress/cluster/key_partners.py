@@ -105,6 +105,40 @@ def a_rewrite_of_a_parent_waits_for_older_programs_that_write_a_child():
            done.result()), ([(1,), (2,)], None, None))
 
 
+TREE = """
+    create table tree (id int primary key, v int,
+        other int references other on delete cascade) partition by range (id);
+    create table low partition of tree for values from (minvalue) to (3);
+    create table high partition of tree default;
+    create table twig (tree int references tree);
+    insert into tree values (1, 0, 1), (3, 0, 2), (4, 0, 1)"""
+
+
+@claim
+def a_foreign_key_uses_the_partitioned_table_unless_the_program_is_older():
+    change = "alter table tree enable row level security"
+    for write in "delete from other where id = 2", "insert into twig values (4)":
+        owner, writer = fresh(), Session()
+        owner.cur.execute(TREE)
+        writer.cur.execute("begin;" + write)
+        done = owner.blocked(change, writer)
+        equal((writer.run("update tree set v = 1; rollback"), done.result()),
+              (None, None), write)
+        older = "set local skaidb.compatibility_level = 11;"
+        writer.cur.execute("begin;" + older + write)
+        equal((owner.run(older + change), writer.run("commit")), (None, None), write)
+
+
+@claim
+def a_new_index_in_a_deadlock_does_not_fail_the_commit_of_a_writer():
+    owner, writer = fresh(), Session()
+    owner.cur.execute(TREE)
+    writer.cur.execute("begin; update high set v = 1")
+    done = owner.blocked("begin; create index on tree (v)", writer)
+    equal((writer.run("update low set v = 1; commit"), done.result()), (None, "40P01"))
+    equal(owner.run("rollback; select distinct v from tree"), [(1,)])
+
+
 @claim
 def a_snapshot_checks_its_keys_in_a_rewritten_parent():
     for begin, timing, (key, wanted) in itertools.product(

@@ -15,6 +15,7 @@
 #include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_route.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/constraint/position.h"
 #include "sql/constraint/vanished.h"
 #include "sql/value.h"
@@ -527,6 +528,9 @@ get_in_partitions(const struct sql_foreign *k, struct sql_source *src,
 		for (uint32_t i = first; i < n; i++)
 			if (in[i] == part)
 				batch[count++] = routed[i];
+		if (what.lock.strength)
+			sql_enter_partition(
+			    src, k->parent, part->parent, false);
 		TRY(get_in_table(part, src, a, what, batch, count, there));
 		for (uint32_t i = n; i-- > first;)
 			if (in[i] == part) {

@@ -28,6 +28,14 @@ sql_takes_locks(struct sql_source *src, struct arena *a)
 	       (!src->bit_by_bit && sql_lock_mark(src, a, &of_write).savepoint);
 }
 
+void
+sql_enter_partition(struct sql_source *src, const struct cl_table *top,
+    const struct cl_table *t, bool writes)
+{
+	if (src->ops->enter_partition)
+		src->ops->enter_partition(src, top, t, writes);
+}
+
 bool
 sql_is_changing(
     struct sql_source *src, struct arena *a, const struct cl_table *t)

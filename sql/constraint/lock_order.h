@@ -34,6 +34,9 @@ struct err *sql_lock_in_order(struct sql_lock_batch *b);
  * begin to do so at any time. */
 bool sql_takes_locks(struct sql_source *src, struct arena *a);
 
+/* Calls sql_source_ops.enter_partition, if the source has it. */
+void sql_enter_partition(struct sql_source *src, const struct cl_table *top,
+    const struct cl_table *t, bool writes);
 /* Calls sql_source_ops.is_changing, if the source has it. */
 bool sql_is_changing(
     struct sql_source *src, struct arena *a, const struct cl_table *t);

@@ -4,6 +4,7 @@
 #include "expr/table.h"
 #include "sql/bind/modify/always.h"
 #include "sql/constraint/foreign_loose.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/recheck.h"
@@ -352,15 +353,17 @@ write_some(
 static struct err *
 page_write(struct sql_exec *x, struct page *p, const struct sql_foreign *k)
 {
+	const struct cl_table *top = sql_declaring_table(x->env->catalog, k);
 	uint32_t left = 0;
 
+	if (k->f->inherited_from && p->n)
+		sql_enter_partition(x->src, top, k->child, true);
 	/* The search has found the newest children. With one snapshot for the
 	 * transaction, the lock fails for those that the snapshot lacks. */
 	if (x->src->repeatable && p->n)
 		TRY(lock_page(x, p, k->child));
 	if (k->f->inherited_from)
-		TRY(write_some(
-		    x, p, sql_declaring_table(x->env->catalog, k), true));
+		TRY(write_some(x, p, top, true));
 	TRY(write_some(x, p, k->child, false));
 	for (uint32_t i = 0; i < p->n; i++)
 		if (!p->es[i]->done)

@@ -68,6 +68,7 @@ essentials(struct arena *a, const struct cl_object *whole, bool with_labels)
 		struct cl_table *t = &o->u.table;
 
 		t->version = t->cluster_index = 0;
+		t->was_inherited = false;
 		t->options = t->pkey_comment = t->pkey_index_comment = STR_NONE;
 	}
 	return o;
@@ -135,7 +136,6 @@ shape(struct arena *a, const struct cl_object *whole)
 		t->name = STR_NONE;
 		t->schema = 0;
 		t->row_security = t->force_row_security = false;
-		t->was_inherited = false;
 	} else {
 		base->name = base->default_sql = STR_NONE;
 		base->n_default_types = o->u.type.n_checks = 0;

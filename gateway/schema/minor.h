@@ -2,8 +2,8 @@
  *
  * A *minor* change leaves alone all that other definitions can rely on. It sets
  * privileges, comments or storage parameters, adds labels to an enum, renames
- * a type or a routine, or gives a table an index, a trigger, a foreign key or
- * statistics.
+ * a type or a routine, or gives a table an index, a trigger, a foreign key,
+ * statistics or an inheritance child.
  *
  * A *local* change leaves alone what a table's children, or the
  * users of a type, rely on, and its statement has no later step for them. It

@@ -48,8 +48,8 @@ bool gw_reads_may_omit(const struct gw_stmt *s, const struct cl_table *t);
 struct err *gw_reads_row(struct gw_reads *r, struct arena *a,
     const struct cl_table *t, struct str key, cl_stamp stamp);
 
-/* The same for a foreign key check in a transaction with a snapshot. If it has
- * found the parent, any later version of that will do. */
+/* The same for the check of a key in a transaction with a snapshot. If it has
+ * found the row, any later version of that will do. */
 struct err *gw_reads_key(struct gw_reads *r, struct arena *a,
     const struct cl_table *t, struct str key, cl_stamp stamp);
 

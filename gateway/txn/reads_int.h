@@ -22,7 +22,7 @@ struct gw_read_row {
 	struct str key;
 	cl_stamp stamp; /* 0: it was not there */
 	bool of_newest; /* it was also locked, or read without the snapshot */
-	/* Only foreign key checks have found it, so it just has to exist. They
+	/* Only checks of keys have found it, so it just has to exist. They
 	 * read the newest version, which may differ from that of a query. */
 	bool key_only;
 	/* Unless `exact` is set, a version with the same values in these

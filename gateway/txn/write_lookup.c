@@ -322,6 +322,17 @@ check_seen(const struct writing *wr, const struct sql_write *w, cl_stamp stamp)
 	return found ? NULL : e;
 }
 
+/* The error for a duplicate has read only the key. */
+static struct err *
+note_taken(const struct writing *wr, const struct sql_write *w, cl_stamp stamp)
+{
+	const struct gw_snapshot *snap = wr->os->src.stmt->snapshot;
+	bool only_key = snap && snap->lasting && fails_if_taken(wr, w);
+
+	return (only_key ? gw_reads_key : gw_reads_row)(
+	    wr->os->rules.reads, wr->arena, w->table, w->key, stamp);
+}
+
 /* The transaction's own row is a duplicate that needs no request. */
 static void
 note_own_duplicate(struct lookup *l, size_t i)
@@ -421,8 +432,7 @@ look_below(struct lookup *l, struct kind kind)
 		if (wr->taken[at[i]])
 			TRY(check_seen(wr, w, rows[i].stamp));
 		if (wr->taken[at[i]] && reads)
-			TRY(gw_reads_row(
-			    reads, wr->arena, w->table, w->key, rows[i].stamp));
+			TRY(note_taken(wr, w, rows[i].stamp));
 	}
 	return NULL;
 }

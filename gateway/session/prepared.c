@@ -93,6 +93,15 @@ plan_in_block(
 }
 
 static struct err *
+check_name_is_free(struct gw_session *s, struct arena *a, const char *name)
+{
+	return map_get(s->statements, str_c(name))
+		   ? ERR(a, ERRCODE_DUPLICATE_PREPARED_STATEMENT,
+			 "prepared statement \"%s\" already exists", name)
+		   : NULL;
+}
+
+static struct err *
 prepare(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_prepare_stmt *ps = &p->st->stmt->u.prepare;
@@ -100,9 +109,9 @@ prepare(struct gw_session *s, struct gw_portal *p)
 	struct gw_statement *st;
 	struct err *e;
 
-	if (map_get(s->statements, name))
-		return ERR(p->arena, ERRCODE_DUPLICATE_PREPARED_STATEMENT,
-		    "prepared statement \"%s\" already exists", ps->name);
+	/* An error of the query comes first, but planning it may wait. */
+	if (sql_written_for(p->arena, &p->env, SQL_RELEASE_11))
+		TRY(check_name_is_free(s, p->arena, ps->name));
 	st = gw_statement_new(s);
 	st->by_sql = true;
 	st->prepared_us = (int64_t)world_wall_us(s->world);
@@ -111,6 +120,8 @@ prepare(struct gw_session *s, struct gw_portal *p)
 		e = gw_util_reparse(p, st);
 	if (!e)
 		e = plan_in_block(s, p, st);
+	if (!e)
+		e = check_name_is_free(s, p->arena, ps->name);
 	if (!e)
 		e = arena_check(p->arena);
 	if (e) {

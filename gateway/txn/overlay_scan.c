@@ -1,4 +1,5 @@
 /* Merges a scan of the cluster with the rows of the write buffer. */
+#include "base/guard.h"
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
@@ -374,6 +375,7 @@ untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 		if (!*more || row->computed)
 			return NULL;
 		c = gw_overlay_find(sc->view, sc->what->table->id, row->key);
+		guard_count(c && c->value.len);
 		if (c && gw_overlay_may_hide(
 			     sc->os, &sc->what->read, SQL_ROW_FREE, c))
 			return gw_reads_changed(a);

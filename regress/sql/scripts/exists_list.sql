@@ -25,6 +25,16 @@ select count(*) from (select from visit
     where not exists (select from wanted where amount = price) for update) v;
 select count(*) from (select from visit
     where not (exists (select from wanted where local = zoned) or id = 9) for update) v;
+select id from (select id, n from visit union all select id + 1, null from visit) v
+where exists (select from wanted w where w.amount::int = v.id and w.n % 2 = v.n) order by id;
+select count(*) from (select id from visit union all select null) v
+where id = 9 or exists (select from wanted w where w.amount = v.id);
+select s.id, v.id from (values (7), (9)) s (id) left join (select id from visit offset 0) v using (id)
+where v.id is null or exists (select from wanted w where w.amount = v.id) order by 1;
+prepare taken as select 1;
+prepare taken as select missing;
+prepare taken as select 2;
+deallocate taken;
 begin;
 declare joined cursor for
     select id from visit where exists (select from wanted where local = zoned) order by id;

@@ -28,7 +28,8 @@
 /* A longer one may cost this share of the scan that it saves. */
 #define LIST_SHARE_MAX 0.25
 /* The least rows of a table that a list filters. */
-#define FILTERED_ROWS_MIN 1000.0
+#define FILTERED_ROWS_MIN  1000.0
+#define SUBQUERY_DEPTH_MAX 4u
 
 struct sql_hashed_exists {
 	struct sql_exec *home;
@@ -352,8 +353,8 @@ static struct allowance
 allowance_of(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct expr *column)
 {
-	double saved = q->n_rels == 1 && q->where && !q->limit &&
-			       sql_may_be_keyed(x, q, r, column) &&
+	double saved = q->n_rels == 1 && q->rels[0] == r && q->where &&
+			       !q->limit && sql_may_be_keyed(x, q, r, column) &&
 			       !mutate("long_exists_is_no_list")
 			   ? LIST_SHARE_MAX * cost_without_list(x, q)
 			   : 0;
@@ -450,17 +451,35 @@ array_of_key(
 		   : sql_equals_any(a, left, array);
 }
 
-/* Returns the table of a column that is worth a list, or NULL. */
+/* Returns the table of a column that is worth a list, or NULL. Of a UNION, the
+ * first branch stands for all. */
 static const struct sql_rel *
 filtered_table(
     struct sql_exec *x, const struct sql_query *q, const struct expr *column)
 {
-	const struct sql_rel *r = sql_only_table(q, sql_rels_of(q, column));
+	for (unsigned depth = 0; depth < SUBQUERY_DEPTH_MAX; depth++) {
+		const struct sql_rel_col *c;
+		const struct sql_rel *r;
 
-	return column->node == EX_COLUMN && r && !r->table->open &&
-		       sql_table_rows(x, r->table) >= FILTERED_ROWS_MIN
-		   ? r
-		   : NULL;
+		if (column->node != EX_COLUMN ||
+		    !sql_query_column(q, column->u.col, &r, &c) ||
+		    c == &r->mark)
+			return NULL;
+		if (r->kind == SQL_REL_TABLE)
+			return !r->table->open && sql_table_rows(x, r->table) >=
+						      FILTERED_ROWS_MIN
+				   ? r
+				   : NULL;
+		if (r->kind != SQL_REL_QUERY || mutate("union_gets_no_list"))
+			return NULL;
+		for (q = r->query; q->setop;)
+			q = q->setop->branches[0];
+		if (!q->from || q->grouped || q->windows || q->returns_sets ||
+		    sql_may_read_open_table(r->query))
+			return NULL;
+		column = q->outs[c - r->cols].expr;
+	}
+	return NULL;
 }
 
 /* An error is left to the runs that need those rows. */

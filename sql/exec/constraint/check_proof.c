@@ -148,10 +148,11 @@ sql_checks_prove(
 	if (!t->n_checks || t->open)
 		return false;
 	if (!v->condition)
-		return v->column &&
-		       facts_of(&ctx, env, t, (uint32_t)(v->column - t->columns))
-			   .not_null;
-	levels = sql_operands_of(a, (struct expr *)(uintptr_t)v->condition, EX_AND);
+		return v->column && facts_of(&ctx, env, t,
+					(uint32_t)(v->column - t->columns))
+					.not_null;
+	levels =
+	    sql_operands_of(a, (struct expr *)(uintptr_t)v->condition, EX_AND);
 	for (uint32_t i = 0; i < levels.n; i++)
 		if (!proves_level(&ctx, env, t, levels.items[i]))
 			return false;

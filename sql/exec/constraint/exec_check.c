@@ -1,5 +1,6 @@
 #include "sql/exec/constraint/exec_check.h"
 
+#include "base/guard.h"
 #include "expr/domain.h"
 #include "expr/index.h"
 #include "expr/scalar/lsn.h"
@@ -366,6 +367,7 @@ validate_scan(struct validating *v, bool *violated)
 		struct sql_row row;
 
 		arena_reset(v->ctx.arena);
+		guard_count(1);
 		TRY(v->src->ops->check(v->src, v->ctx.arena));
 		TRY(v->src->ops->scan_next(v->scan, v->ctx.arena, &row, &more));
 		if (more)

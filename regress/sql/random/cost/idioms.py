@@ -102,3 +102,14 @@ IDIOMS = {
     "open and fetch": in_routine("c refcursor; r int", """
         open c for select id from item order by price; fetch c into r; close c;"""),
 }
+
+# Schema changes that need no row, each after what prepares it.
+MIGRATIONS = {
+    "column": ("", "alter table line add state int not null default 0"),
+    "unvalidated check": ("", "alter table line add check (amount >= 0) not valid"),
+    "not null": ("alter table line add check (amount is not null)",
+                 "alter table line alter amount set not null"),
+    "attach": ("""create table lines (like line) partition by range (cart);
+                  alter table line add check (cart >= 0 and cart < 9000)""",
+               "alter table lines attach partition line for values from (0) to (9000)"),
+}

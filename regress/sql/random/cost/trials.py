@@ -5,7 +5,7 @@ from collections import namedtuple
 from . import applications, limits, tables
 from .conditions import LISTS, condition
 from .forms import FORMS, UNORDERED_FORMS, in_routine
-from .idioms import IDIOMS
+from .idioms import IDIOMS, MIGRATIONS
 from .tables import OWN, ROWS
 
 # `before` runs first, and does not count. Runs with the same one share it.
@@ -308,6 +308,11 @@ def growing_repeats(r):
                       if before else on_both_sizes("facts", sql))
 
 
+def growing_migration(r):
+    before, sql = r.pick(MIGRATIONS)
+    return 1, False, [Run(f"plain_{size}", before, sql) for size in tables.SIZES]
+
+
 def growing_change(r):
     sql, n = r.pick(applications.BULK), r.randrange(40, 130)
     return 10, False, [Run("blog_large", "", MUST_SEEK + sql.format(n=size))
@@ -355,6 +360,7 @@ FAMILIES = {
     "partitions": (growing_partitions, 50),
     "value": (growing_value, 40),
     "subscripts": (growing_subscripts, 10),
+    "migration": (growing_migration, 10),
     "change": (growing_change, 40),
     "iterations": (growing_loop, 20),
     "huge": (crossing("huge_large", limits.HUGE), 2),

@@ -149,6 +149,16 @@ def a_change_of_a_partition_passes_a_locking_query_that_has_pruned_it():
 
 
 @claim
+def the_end_of_a_pending_detach_passes_a_block_that_has_read_the_parent():
+    detach = "alter table tree detach partition leaf1 "
+    owner, reader = sessions.fresh(SCHEMA), Session(SNAPSHOT + "table tree")
+    done = owner.blocked(detach + "concurrently", reader)
+    owner.cur.connection.cancel()
+    equal((done.result(), reader.run("commit; begin; table tree")), ("57014", [(2,)]))
+    equal(owner.run(f"set lock_timeout = '5s'; {detach}finalize"), None)
+
+
+@claim
 def nowait_finds_a_reader_although_another_gateway_is_silent():
     owner = fresh()
     Session("begin; table t", gateway=0)

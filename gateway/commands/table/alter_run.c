@@ -165,7 +165,10 @@ decide(struct gw_change *ch, void *arg)
 	ch->nothing = e->unchanged;
 	if (e->unchanged)
 		return gw_rebind_unchanged(ch, o.id);
-	ch->altered = o.id;
+	/* The partition of ATTACH or DETACH decides whom the parent waits for.
+	 */
+	if (!e->cmd || !e->cmd->partition)
+		ch->altered = o.id;
 	o.u.table.version += !e->cosmetic;
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, &o));
 	cl_ddl_replace(ch->ddl, &o);

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/oid.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending_change.h"
@@ -258,6 +259,20 @@ has_new_dependent(const struct gw_change *ch, const struct gw_claim *claim)
 	return false;
 }
 
+/* Returns the object as the statement has bound it, or NULL. A step that finds
+ * a table by its OID may have got one that another session has rewritten. */
+static const struct cl_object *
+as_bound(const struct gw_change *ch, const struct cl_object *o)
+{
+	const struct cl_object *then =
+	    cl_find(ch->stmt->catalog, o->kind, o->id);
+	const struct cl_object *now = cl_find(ch->base, CL_TABLE, o->id);
+
+	if (then || !now || now->unnamed || is_own(ch, o->id))
+		return then;
+	return cl_relation_by_oid(ch->stmt->catalog, cl_object_oid(now));
+}
+
 /* DROP and TRUNCATE rely only on names. Later steps of a statement read the
  * definitions again, and keep their work if only a needed object is renamed. */
 struct err *
@@ -272,7 +287,7 @@ gw_rebind_check(struct gw_change *ch, const struct gw_claims *claims)
 	for (uint32_t i = 0; i < claims->n && !c.differs; i++) {
 		const struct cl_object *o = claims->items[i].after;
 
-		compare(&c, cl_find(s->catalog, o->kind, o->id));
+		compare(&c, as_bound(ch, o));
 		if (!c.only_names)
 			cl_each_need(o, compare_need, &c);
 		if (!c.only_names || s->pending->rebind->undoable)

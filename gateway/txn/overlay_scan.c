@@ -53,8 +53,9 @@ struct sql_scan {
 	uint64_t n_seen, safe_limit;
 	bool reopened;
 	struct gw_skip_guess *guess; /* or NULL */
-	bool
-	    doubts; /* `held` is a hidden row, after which the guess may fail */
+	bool marks;  /* the cluster's last row is hidden: it only has a position
+		      */
+	bool doubts; /* the guess may fail after that row */
 	struct gw_skip_tally *tally; /* or NULL */
 	/* Where the own rows resume after the last group that had enough, and
 	 * the request by primary key from there on. */
@@ -352,18 +353,16 @@ reads_no_values(const struct sql_scan_req *what)
 	       what->unsent == (UINT64_C(1) << what->n_columns) - 1;
 }
 
-/* Whether the guessed limit is used up, while own rows may yet be enough.
- * Without an order they otherwise come last, as in PostgreSQL's heap. */
+/* Whether a hidden row lets the own rows up to it pass, which may be all that
+ * the reader wants. Without an order they come last, as in PostgreSQL's heap.
+ */
 static bool
-has_spent_guess(const struct sql_scan *sc)
+lets_own_rows_pass(const struct sql_scan *sc)
 {
-	return sc->seen && !sc->reopened && sc->n_seen == sc->req.limit &&
-	       sc->next && !sc->guess &&
-	       (sc->what->ordered || reads_no_values(sc->what)) &&
-	       !mutate("own_rows_await_cluster");
+	return sc->next && (sc->what->ordered || reads_no_values(sc->what));
 }
 
-/* The cluster's next row that is to be seen, or one that sets sc->doubts. */
+/* The cluster's next row that is to be seen, or one that sets sc->marks. */
 static struct err *
 untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
@@ -375,16 +374,18 @@ untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 		if (!*more || row->computed)
 			return NULL;
 		c = gw_overlay_find(sc->view, sc->what->table->id, row->key);
-		guard_count(c && c->value.len);
+		guard_count(c && c->value.len && sc->what->ordered);
 		if (c && gw_overlay_may_hide(
 			     sc->os, &sc->what->read, SQL_ROW_FREE, c))
 			return gw_reads_changed(a);
 		if (sc->guess)
 			verdict = gw_skip_guess_note(
 			    sc->guess, row->order, c != NULL);
-		sc->doubts =
-		    verdict == GW_SKIP_DOUBT || (c && has_spent_guess(sc));
-		if (sc->doubts)
+		sc->doubts = verdict == GW_SKIP_DOUBT;
+		sc->marks =
+		    sc->doubts || (c && lets_own_rows_pass(sc) &&
+				      !mutate("own_rows_await_cluster"));
+		if (sc->marks)
 			return NULL;
 		if (!c && verdict == GW_SKIP_NEW &&
 		    str_has_prefix(row->key, sc->prefix))
@@ -407,18 +408,19 @@ own_next(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 	return NULL;
 }
 
-/* In any order: the cluster's first, unless the guess has failed. */
+/* In any order: the cluster's first, unless a hidden row lets the others pass.
+ */
 static struct err *
 append_next(
     struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 {
-	if (!sc->doubts)
+	if (!sc->marks)
 		TRY(untouched(sc, a, row, more));
-	if (sc->doubts) {
+	if (sc->marks) {
 		TRY(own_next(sc, a, row, more));
 		if (*more)
 			return NULL;
-		sc->doubts = false;
+		sc->marks = false;
 		return untouched(sc, a, row, more);
 	}
 	return *more ? NULL : own_next(sc, a, row, more);
@@ -451,10 +453,10 @@ give_held(struct sql_scan *sc, struct arena *a, struct sql_row *row)
 
 /* All own rows up to the held one have been returned, and may be enough. */
 static struct err *
-settle_doubt(struct sql_scan *sc)
+pass_mark(struct sql_scan *sc)
 {
-	sc->has_held = sc->doubts = false;
-	if (!sc->guess ||
+	sc->has_held = sc->marks = false;
+	if (!sc->doubts ||
 	    (sc->tally && gw_skip_tally_is_full(sc->tally, sc->held.order)))
 		return NULL;
 	gw_skip_guess_widen(sc->guess, sc->held.order);
@@ -500,8 +502,8 @@ merge_next(
 				    : str_cmp(sc->held.order, sc->next_order);
 		if (c && sc->has_held && sc->what->reverse)
 			r = -r;
-		if (r < 0 && sc->doubts) {
-			TRY(settle_doubt(sc));
+		if (r < 0 && sc->marks) {
+			TRY(pass_mark(sc));
 			continue;
 		}
 		if (r < 0)

@@ -47,8 +47,8 @@ IDIOMS = {
     "first of a union": """select id from item union all select cart from line
                            order by 1 limit 4""",
     "first of a with": "with s as (select id from item order by id) table s limit 3",
-    "first of a shared with": """with s as materialized (select id from item order by id)
-                                 table s limit 3""",
+    "first of a shared with": """with s as materialized
+                                 (select id from item order by id) table s limit 3""",
     "latest of each": """select i.id from generate_series(0, 2) v, lateral (select id
                          from item where n = v order by serial desc limit 2) i""",
     "loose scan": """with recursive r (v) as (select min(n) from item union all
@@ -68,8 +68,10 @@ IDIOMS = {
                         from staged) v""",
     "unused branch": """select case when id < 0 then (select sum(amount) from item) end
                         from staged""",
-    "found first": "select coalesce(max(id), (select sum(amount) from item)) from staged",
-    "parents with children": "select id from staged where id % 3 in (select n from item)",
+    "found first": """select coalesce(max(id), (select sum(amount) from item))
+                      from staged""",
+    "parents with children": """select id from staged
+                                where id % 3 in (select n from item)""",
     "parents with a child": """select id from staged s
                                where exists (select from item where n = s.id % 3)""",
     "parents without": """select id from staged s

@@ -263,9 +263,8 @@ def growing_value(r):
 
 def growing_subscripts(r):
     sql = r.pick(SUBSCRIPTS)
-    return 10, False, [
-        Run("events_small", "", f"with v as materialized (select {WHOLE.format(n)}) {sql}")
-        for n in (300, 3000)]
+    sql = f"with v as materialized (select {WHOLE}) {sql}"
+    return 10, False, [Run("events_small", "", sql.format(n)) for n in (300, 3000)]
 
 
 def growing_loop(r):

@@ -112,7 +112,7 @@ gw_recent_outline(struct gw_recent_values *r, struct str bytes)
 	struct ex_outline *o;
 
 	if (!v->copy && ++v->searches > SEARCHES_FREE &&
-	    !mutate("no_recent_values"))
+	    !mutate("no_recent_values") && !mutate("no_outlines"))
 		keep(r, v, bytes);
 	if (!v->copy)
 		return NULL;

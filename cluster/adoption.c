@@ -15,17 +15,6 @@ may_adopt(const struct cl_placement *p)
 	       !p->waits && !p->former;
 }
 
-struct cl_placement
-cl_adoption_options(const struct cl_placement *p)
-{
-	return (struct cl_placement){.kind = p->kind,
-	    .replication = p->replication,
-	    .n_pins = p->n_pins,
-	    .pins = p->pins,
-	    .zones = p->zones,
-	    .leader_zone = p->leader_zone};
-}
-
 const struct cl_placement *
 cl_adoption_target(const struct cl_catalog *c, const struct cl_placement *p)
 {

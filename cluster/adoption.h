@@ -20,8 +20,6 @@ enum cl_adopt_step {
 	CL_ADOPT_COULD_HOLD = 6 /* could this node? */
 };
 
-/* A placement with the options of `p`, and without an id or groups. */
-struct cl_placement cl_adoption_options(const struct cl_placement *p);
 /* The placement that is to adopt the tables of `p`, or NULL. */
 const struct cl_placement *cl_adoption_target(
     const struct cl_catalog *c, const struct cl_placement *p);

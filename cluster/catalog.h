@@ -1070,6 +1070,9 @@ const struct cl_object *cl_find_cast(const struct cl_catalog *c,
 bool cl_is_referred(const struct cl_catalog *c, uint32_t table);
 const struct cl_placement *cl_catalog_placement(
     const struct cl_catalog *c, uint32_t id);
+/* The placement that the table is moving to, or else the one that it has. */
+const struct cl_placement *cl_table_destination(
+    const struct cl_catalog *c, const struct cl_table *t);
 /* Whether rows under this table id belong to something that exists, and to
  * which placement's groups. */
 bool cl_catalog_rows_of(
@@ -1134,6 +1137,8 @@ bool cl_placement_follow(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
 /* Whether some of its groups are moving or splitting. */
 bool cl_placement_moves(const struct cl_placement *p);
+/* Returns a placement with the options of `p`, and without an id or groups. */
+struct cl_placement cl_placement_options(const struct cl_placement *p);
 bool cl_placement_same_wish(
     const struct cl_placement *x, const struct cl_placement *y);
 /* It is to do as `want` does from now on, and moves there.  Unless it is there

@@ -298,3 +298,9 @@ cl_catalog_placement(const struct cl_catalog *c, uint32_t id)
 
 	return o ? &o->u.placement : NULL;
 }
+
+const struct cl_placement *
+cl_table_destination(const struct cl_catalog *c, const struct cl_table *t)
+{
+	return cl_catalog_placement(c, t->goes_to ? t->goes_to : t->placement);
+}

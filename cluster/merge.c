@@ -92,7 +92,7 @@ cl_merge_begin(struct arena *a, struct cl_ddl *d, uint32_t placement)
 	cl_ddl_require(d, CL_CLUSTER, 0); /* the nodes stay the same */
 	p->superseded = true;
 	cl_ddl_replace(d, &source);
-	target.u.placement = cl_adoption_options(p);
+	target.u.placement = cl_placement_options(p);
 	target.u.placement.id = target.id;
 	cl_placement_create(a, cl_ddl_outcome(d), &target.u.placement);
 	cl_ddl_create(d, &target);

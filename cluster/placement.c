@@ -633,6 +633,15 @@ set_wish(struct cl_placement *p, const struct cl_placement *want)
 	p->leader_zone = want->leader_zone;
 }
 
+struct cl_placement
+cl_placement_options(const struct cl_placement *p)
+{
+	struct cl_placement options = {0};
+
+	set_wish(&options, p);
+	return options;
+}
+
 /* Sequences and outcomes of transactions are in the default one. */
 static bool
 is_unused(const struct cl_catalog *c, const struct cl_placement *p)

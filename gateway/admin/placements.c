@@ -176,8 +176,7 @@ set_placement(struct listing *l, const struct cl_table *t)
 {
 	const struct cl_placement *now =
 	    cl_catalog_placement(l->catalog, t->placement);
-	const struct cl_placement *wanted =
-	    t->goes_to ? cl_catalog_placement(l->catalog, t->goes_to) : now;
+	const struct cl_placement *wanted = cl_table_destination(l->catalog, t);
 	const struct layout *layout = layout_of(l, now, t);
 	uint32_t members[CL_COPIES_MAX];
 	struct gw_fill *f = l->fill;

@@ -3,14 +3,7 @@
 #include <strings.h>
 
 #include "gateway/schema/ddl_int.h"
-#include "sql/ast/ast_ddl.h"
-
-static struct err *
-option_error(struct arena *a, const struct sql_option *o, const char *text)
-{
-	return err_at(
-	    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE, "%s", text), o->position);
-}
+#include "gateway/schema/table_options.h"
 
 struct err *
 gw_sharding_read(
@@ -19,15 +12,14 @@ gw_sharding_read(
 	const char *text;
 
 	if (*out != GW_SHARDING_DEFAULT)
-		return option_error(
-		    a, o, "parameter \"sharding\" specified more than once");
+		return gw_option_repeated(a, o);
 	TRY(sql_option_text(a, o, &text));
 	if (strcasecmp(text, "hash") == 0)
 		*out = GW_SHARDING_HASH;
 	else if (strcasecmp(text, "range") == 0)
 		*out = GW_SHARDING_RANGE;
 	else
-		return option_error(
+		return GW_OPTION_ERR(
 		    a, o, "option \"sharding\" must be 'hash' or 'range'");
 	return NULL;
 }

@@ -1,13 +1,11 @@
 #include "gateway/system/dump.h"
 
-#include "cluster/zones.h"
-#include "gateway/schema/sharding.h"
+#include "gateway/schema/table_options.h"
 #include "gateway/session/context.h"
 #include "gateway/session/txn/txn_definitions.h"
 #include "gateway/session/txn/txn_travel.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/objects.h"
-#include "sql/bind/modify/series_rules.h"
 #include "sql/parse/annotation.h"
 
 static bool
@@ -44,61 +42,6 @@ put_columns(struct buf *b, const char *name, const struct cl_table *t,
 		    b, i ? NULL : name, cl_table_column_id(t, ids[i])->name);
 }
 
-static void
-put_zones(struct buf *b, const struct cl_placement *p)
-{
-	struct str list = p->zones, zone;
-
-	for (const char *name = "zones"; cl_zones_next(&list, &zone);
-	     name = NULL)
-		sql_annotation_put(b, name, zone);
-	if (p->leader_zone.len)
-		sql_annotation_put(b, "leader_zone", p->leader_zone);
-}
-
-static void
-put_placement(
-    struct buf *b, const struct cl_catalog *c, const struct cl_table *t)
-{
-	const struct cl_placement *p =
-	    cl_catalog_placement(c, t->goes_to ? t->goes_to : t->placement);
-
-	if (p && p->kind == CL_PLACE_REPLICATION)
-		sql_annotation_put(b, "replication",
-		    str_c(arena_printf(b->arena, "%u", p->replication)));
-	for (uint32_t i = 0; p && p->kind == CL_PLACE_PINS && i < p->n_pins;
-	     i++) {
-		const struct cl_object *m = cl_find(c, CL_MEMBER, p->pins[i]);
-
-		sql_annotation_put(b, i ? NULL : "nodes",
-		    m && m->u.member.alias.len
-			? m->u.member.alias
-			: str_c(arena_printf(b->arena, "%u", p->pins[i])));
-	}
-	if (p)
-		put_zones(b, p);
-	if (t->unmirrored)
-		sql_annotation_put(b, "witness", STR("false"));
-}
-
-static void
-put_duration(struct buf *b, const char *name, int64_t us)
-{
-	if (us)
-		sql_annotation_put(
-		    b, name, str_c(sql_series_duration(b->arena, us)));
-}
-
-static void
-put_series(struct buf *b, const struct cl_table *t)
-{
-	put_columns(b, "series_key", t, t->pkey, t->n_pkey - 1);
-	put_columns(b, "time_column", t, t->pkey + t->n_pkey - 1, 1);
-	put_duration(b, "retention", t->series.retention_us);
-	put_duration(b, "ooo", t->series.late_us);
-	put_duration(b, "chunk_interval", t->series.window_us);
-}
-
 static bool
 is_shown(const struct cl_column *c)
 {
@@ -131,7 +74,7 @@ static const char *
 annotation(
     struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
 {
-	const char *distributes = "distribute_by", *untyped = "untyped";
+	const char *untyped = "untyped";
 	struct buf b;
 
 	buf_init(&b, a);
@@ -150,15 +93,7 @@ annotation(
 		sql_annotation_put(&b, untyped, t->columns[i].name);
 		untyped = NULL;
 	}
-	if (t->series.window_us)
-		put_series(&b, t);
-	else if (cl_table_has_key(t))
-		put_columns(&b, distributes, t, t->pkey, t->n_distribute);
-	else
-		put_flagged(&b, distributes, t, CL_COL_DISTRIBUTES);
-	if (gw_sharding_of(c, t))
-		sql_annotation_put(&b, "sharding", gw_sharding_name(t));
-	put_placement(&b, c, t);
+	gw_table_options_annotate(&b, c, t);
 	return sql_annotation_text(&b);
 }
 

@@ -346,25 +346,16 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 		struct cl_placement *p = &own.u.placement;
 
 		st_placement_alone(a, p, n->id.member);
-		if (p->id == CL_PLACEMENT_CATALOG)
+		if (p->id == CL_PLACEMENT_CATALOG) {
 			cl_placement_pin(p,
 			    arena_dup(a, &n->id.member, sizeof n->id.member),
 			    1);
-		else if (p->kind == CL_PLACE_PINS)
-			*p = (struct cl_placement){.id = p->id,
-			    .kind = CL_PLACE_CLUSTER,
-			    .leader_zone = p->leader_zone,
-			    .n_slots = p->n_slots,
-			    .slots = p->slots,
-			    .n_slotless = p->n_slotless,
-			    .slotless = p->slotless,
-			    .waits = p->waits,
-			    .retired = p->retired,
-			    .ranged = p->ranged,
-			    .superseded = p->superseded,
-			    .splits_to = p->splits_to,
-			    .lost = p->lost,
-			    .adoptions = p->adoptions};
+		} else if (p->kind == CL_PLACE_PINS) {
+			p->kind = CL_PLACE_CLUSTER;
+			p->n_pins = 0;
+			p->pins = NULL;
+			p->paused = false;
+		}
 		/* No other replica is left to repair one that missed an
 		 * adoption. A log may also know of adoptions that the catalog
 		 * has lost. This change cancels a transfer in progress, and an

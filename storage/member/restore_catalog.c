@@ -181,8 +181,7 @@ settle_tables(struct st_restored_catalog *r, const struct cl_catalog *old)
 
 	while ((o = cl_each(old, CL_TABLE, &at))) {
 		const struct cl_table *t = &o->u.table;
-		const struct cl_placement *p = cl_catalog_placement(
-		    old, t->goes_to ? t->goes_to : t->placement);
+		const struct cl_placement *p = cl_table_destination(old, t);
 		struct cl_object arrived = *o;
 		uint32_t pins[CL_COPIES_MAX];
 
@@ -220,18 +219,15 @@ replace_placement(struct st_restored_catalog *r, const struct cl_catalog *old,
     const struct cl_placement *was)
 {
 	static const uint32_t own = ST_RESTORED_MEMBER;
-	struct cl_placement p = {.id = was->id,
-	    .kind = was->kind,
-	    .replication = was->replication,
-	    .zones = was->zones,
-	    .leader_zone = was->leader_zone,
-	    .n_slots = groups_of(cl_catalog_cluster(old), was),
-	    .ranged = was->ranged,
-	    .lost = cl_losses_anywhere(r->arena, old, was)};
-	struct cl_slot_map *slots =
-	    NEW_N(r->arena, struct cl_slot_map, p.n_slots + 1);
+	struct cl_placement p = cl_placement_options(was);
 	uint32_t *pins = NEW_N(r->arena, uint32_t, CL_COPIES_MAX);
+	struct cl_slot_map *slots;
 
+	p.id = was->id;
+	p.n_slots = groups_of(cl_catalog_cluster(old), was);
+	p.ranged = was->ranged;
+	p.lost = cl_losses_anywhere(r->arena, old, was);
+	slots = NEW_N(r->arena, struct cl_slot_map, p.n_slots + 1);
 	for (uint32_t i = 0; i < p.n_slots; i++)
 		slots[i] =
 		    (struct cl_slot_map){.epoch = 1, .n = 1, .members = {own}};
@@ -245,6 +241,8 @@ replace_placement(struct st_restored_catalog *r, const struct cl_catalog *old,
 	} else if (p.kind == CL_PLACE_PINS) {
 		p.kind = CL_PLACE_REPLICATION;
 		p.replication = was->n_pins;
+		p.n_pins = 0;
+		p.pins = NULL;
 	}
 	replace(r, (struct cl_object){
 		       .kind = CL_PLACEMENT, .id = p.id, .u.placement = p});

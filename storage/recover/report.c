@@ -189,8 +189,7 @@ static void
 put_placement(
     const struct st_recovery *r, const struct cl_table *t, struct buf *out)
 {
-	const struct cl_placement *p = cl_catalog_placement(
-	    r->catalog, t->goes_to ? t->goes_to : t->placement);
+	const struct cl_placement *p = cl_table_destination(r->catalog, t);
 	bool outside = p && p->zones.len;
 	uint32_t pins[CL_COPIES_MAX];
 

@@ -249,10 +249,7 @@ tables_needing(struct gw_change *ch, uint32_t member,
 	while ((o = cl_each(c, CL_TABLE, &at))) {
 		const struct cl_table *t = &o->u.table;
 
-		if (!needs(c,
-			cl_catalog_placement(
-			    c, t->goes_to ? t->goes_to : t->placement),
-			member))
+		if (!needs(c, cl_table_destination(c, t), member))
 			continue;
 		buf_printf(&b, "%s%.*s.%.*s.%.*s", b.len ? ", " : "",
 		    STR_FMT(

@@ -69,13 +69,12 @@ placement_wanted(struct gw_change *ch, const struct gw_placing *how,
 	    .replication = how->replication};
 	if (how->n_nodes)
 		TRY(pins_wanted(ch, how, out));
+	gw_placing_store(how, out);
 	if (!how->zones.len && !how->leader_zone.len)
 		return NULL;
 	TRY(gw_need_level(ch->stmt->worker, ch->arena, CL_FEATURE_ZONES,
 	    "placement by zone"));
 	cl_ddl_require(ch->ddl, CL_CLUSTER, 0); /* the zones keep their nodes */
-	out->zones = how->zones;
-	out->leader_zone = how->leader_zone;
 	return gw_placing_check_zones(ch->arena, ch->catalog, how);
 }
 
@@ -150,7 +149,7 @@ gw_place_copy(struct gw_change *ch, uint32_t *id)
 
 	if (!p || has_present_layout(ch->catalog, p) || cl_placement_moves(p))
 		return NULL;
-	return place(ch, cl_adoption_options(p), id);
+	return place(ch, cl_placement_options(p), id);
 }
 
 static bool

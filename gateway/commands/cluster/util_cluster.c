@@ -8,6 +8,7 @@
 #include "gateway/kv/source_int.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/sharding.h"
+#include "gateway/schema/table_options.h"
 #include "gateway/worker/worker.h"
 
 /* ---- SET ---- */
@@ -38,7 +39,7 @@ read_repair_after(
 	if (!str_ieq(text, STR("off")) &&
 	    (!conf_parse_duration(text, SECOND_US, &us) || us < SECOND_US ||
 		us / SECOND_US > CL_REPAIR_AFTER_MAX_S))
-		return err_hint(gw_option_error(a, o,
+		return err_hint(GW_OPTION_ERR(a, o,
 				    "repair_after must be off, or a time "
 				    "between 1 second and 365 days"),
 		    "Use a whole number and one of the units s, min, h and d, "
@@ -55,10 +56,9 @@ read_local_index_nodes(
 
 	TRY(sql_option_int(a, o, &nodes));
 	if (nodes < 0 || nodes > CL_LOCAL_INDEX_NODES_MAX)
-		return gw_option_error(a, o,
-		    arena_printf(a,
-			"local_index_nodes must be between 0 and %u",
-			CL_LOCAL_INDEX_NODES_MAX));
+		return GW_OPTION_ERR(a, o,
+		    "local_index_nodes must be between 0 and %u",
+		    CL_LOCAL_INDEX_NODES_MAX);
 	*stored = (uint32_t)nodes + 1;
 	return NULL;
 }
@@ -70,8 +70,7 @@ read_version(struct arena *a, const struct sql_option *o, enum gw_flag *is_17)
 
 	TRY(sql_option_int(a, o, &version));
 	if (version != 15 && version != 17)
-		return gw_option_error(
-		    a, o, "postgres_version must be 15 or 17");
+		return GW_OPTION_ERR(a, o, "postgres_version must be 15 or 17");
 	*is_17 = version == 17 ? GW_SET : GW_CLEAR;
 	return NULL;
 }
@@ -98,11 +97,10 @@ read_option(struct arena *a, const struct sql_option *o,
 		return gw_sharding_read(a, o, &change->sharding);
 	if (strcmp(name, "replication") != 0)
 		return gw_option_unknown(a, o);
-	TRY(gw_option_replication(a, o, &change->replication));
+	TRY(gw_option_count(a, o, &change->replication));
 	if (change->replication > CL_COPIES_MAX)
-		return gw_option_error(a, o,
-		    arena_printf(
-			a, "replication must be at most %d", CL_COPIES_MAX));
+		return GW_OPTION_ERR(
+		    a, o, "replication must be at most %d", CL_COPIES_MAX);
 	return NULL;
 }
 
@@ -116,11 +114,7 @@ set_options(struct gw_portal *p, const struct sql_options *options)
 
 		for (uint32_t k = 0; k < i; k++)
 			if (strcmp(o->name, options->items[k].name) == 0)
-				return gw_option_error(p->arena, o,
-				    arena_printf(p->arena,
-					"parameter \"%s\" specified more than "
-					"once",
-					o->name));
+				return gw_option_repeated(p->arena, o);
 		TRY(read_option(p->arena, o, &change));
 	}
 	return gw_ddl_cluster(&p->stmt, p->arena, &change);

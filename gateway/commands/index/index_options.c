@@ -2,6 +2,7 @@
 #include "cluster/options.h"
 #include "expr/type.h"
 #include "gateway/commands/index/index.h"
+#include "gateway/schema/table_options.h"
 #include "sql/define/bind_opclass.h"
 
 enum parameter_type { BOOLEAN, INTEGER, BUFFERING, WORD };
@@ -82,9 +83,7 @@ gw_index_options_set(struct arena *a, struct str method,
 		if (!p)
 			return gw_without_position(gw_option_unknown(a, o));
 		if (sql_option_find(options, o->name) != o)
-			return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-			    "parameter \"%s\" specified more than once",
-			    o->name);
+			return gw_without_position(gw_option_repeated(a, o));
 		if (o->kind != SQL_OPT_NONE)
 			TRY(sql_option_text(a, o, &text));
 		TRY(check_value(a, p, text));

@@ -123,8 +123,7 @@ place_tables(struct gw_restore *r, struct gw_change *ch)
 
 		if (item->def.kind != CL_TABLE)
 			continue;
-		p = cl_catalog_placement(
-		    r->source, t->goes_to ? t->goes_to : t->placement);
+		p = cl_table_destination(r->source, t);
 		if (!p)
 			return gw_input_malformed(r->arena, t);
 		TRY(gw_placing_check_restored(

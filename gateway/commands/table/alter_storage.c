@@ -10,6 +10,7 @@
 #include "cluster/options.h"
 #include "cluster/publication.h"
 #include "gateway/commands/table/alter.h"
+#include "gateway/schema/table_options.h"
 #include "sql/bind/system.h"
 
 #define STATISTICS_MAX 10000
@@ -100,9 +101,7 @@ check_once(
 {
 	for (const struct sql_option *k = all->items; k < o; k++)
 		if (!k->space == !o->space && strcmp(k->name, o->name) == 0)
-			return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
-			    "parameter \"%s\" specified more than once",
-			    o->name);
+			return gw_without_position(gw_option_repeated(a, o));
 	return NULL;
 }
 

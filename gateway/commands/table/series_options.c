@@ -1,91 +1,15 @@
 #include "gateway/commands/table/series_options.h"
 
-#include "expr/datetime/datetime.h"
+#include "gateway/schema/table_options.h"
 #include "sql/bind/modify/series_rules.h"
-
-#define DURATION_MAX (1000 * 365 * DT_DAY)
-
-static bool
-is_named(const struct sql_option *o, const char *name)
-{
-	return !o->space && strcmp(o->name, name) == 0;
-}
-
-static bool
-can_change(const struct sql_option *o)
-{
-	return is_named(o, "retention") || is_named(o, "ooo");
-}
-
-bool
-gw_is_series_option(const struct sql_option *o)
-{
-	return can_change(o) || is_named(o, "series_key") ||
-	       is_named(o, "time_column") || is_named(o, "chunk_interval");
-}
 
 static struct err *
 only_for_series(struct arena *a, const struct sql_option *o)
 {
 	return err_hint(
-	    gw_option_error(a, o,
-		arena_printf(a,
-		    "option \"%s\" applies only to time-series tables",
-		    o->name)),
+	    GW_OPTION_ERR(a, o,
+		"option \"%s\" applies only to time-series tables", o->name),
 	    "Create the table with the option series_key.");
-}
-
-/* A year counts as 365 days, and a month as 30. A number other than 0 needs a
- * unit. */
-static struct err *
-read_duration(
-    struct arena *a, const struct sql_option *o, int64_t least, int64_t *out)
-{
-	const char *text;
-	struct val v;
-	__int128 us;
-
-	TRY(sql_option_text(a, o, &text));
-	if (ex_in(a, &ex_env_default, EX_INTERVAL, -1, str_c(text), &v) ||
-	    (!text[strspn(text, "0123456789.+- ")] && v.u.iv.us))
-		return err_hint(
-		    gw_option_error(a, o,
-			arena_printf(a,
-			    "invalid duration for option \"%s\": \"%s\"",
-			    o->name, text)),
-		    "Write a number with a unit, such as 90d or '10 minutes'.");
-	us = dt_interval_span(v.u.iv) +
-	     (__int128)(v.u.iv.months / 12) * 5 * DT_DAY;
-	if (us < least || us > DURATION_MAX)
-		return gw_option_error(a, o,
-		    arena_printf(a,
-			"option \"%s\" must be between %s and 1000 years",
-			o->name, least ? "1 second" : "0"));
-	*out = (int64_t)us;
-	return NULL;
-}
-
-static struct err *
-read_durations(
-    struct arena *a, const struct sql_options *all, struct cl_series *out)
-{
-	for (uint32_t i = 0; i < all->n; i++) {
-		const struct sql_option *o = &all->items[i];
-
-		if (gw_is_series_option(o) &&
-		    sql_option_find(all, o->name) != o)
-			return gw_option_error(a, o,
-			    arena_printf(a,
-				"parameter \"%s\" specified more than once",
-				o->name));
-		if (is_named(o, "retention"))
-			TRY(read_duration(a, o, 0, &out->retention_us));
-		else if (is_named(o, "ooo"))
-			TRY(read_duration(a, o, 0, &out->late_us));
-		else if (is_named(o, "chunk_interval"))
-			TRY(read_duration(a, o, DT_SEC, &out->window_us));
-	}
-	return NULL;
 }
 
 /* ---- CREATE TABLE ---- */
@@ -185,7 +109,7 @@ read_key(struct arena *a, const struct sql_create_table *ct,
 	for (uint32_t i = 0; i < n; i++) {
 		key->columns[i] = names[i];
 		if (strcmp(names[i], key->columns[n]) == 0)
-			return gw_option_error(a, o,
+			return GW_OPTION_ERR(a, o,
 			    "the time column cannot be part of the series key");
 		for (uint32_t k = 0; k < i; k++)
 			if (strcmp(names[k], names[i]) == 0)
@@ -240,7 +164,8 @@ gw_series_define(struct gw_portal *p, const struct sql_create_table *ct,
 
 	if (!sql_option_find(&ct->options, "series_key")) {
 		for (uint32_t i = 0; i < ct->options.n; i++)
-			if (gw_is_series_option(&ct->options.items[i]))
+			if (gw_option_group(&ct->options.items[i]) ==
+			    GW_GROUP_SERIES)
 				return only_for_series(
 				    a, &ct->options.items[i]);
 		return NULL;
@@ -248,7 +173,7 @@ gw_series_define(struct gw_portal *p, const struct sql_create_table *ct,
 	if (unsupported_part(ct, t))
 		return sql_series_refusal(a, t->name, unsupported_part(ct, t));
 	t->series = (struct cl_series){.window_us = SQL_SERIES_WINDOW_US};
-	TRY(read_durations(a, &ct->options, &t->series));
+	TRY(gw_series_read(a, &ct->options, &t->series));
 	made = NEW(a, struct sql_constraint);
 	TRY(read_key(a, ct, t, made));
 	if (*key)
@@ -266,11 +191,8 @@ edit_options(struct gw_edit *e)
 	struct cl_series *series = &e->table->series;
 
 	if (e->cmd->kind == SQL_ALTER_SET_OPTIONS)
-		return read_durations(e->a, all, series);
-	if (sql_option_find(all, "retention"))
-		series->retention_us = 0;
-	if (sql_option_find(all, "ooo"))
-		series->late_us = 0;
+		return gw_series_read(e->a, all, series);
+	gw_series_reset(all, series);
 	return NULL;
 }
 
@@ -282,13 +204,13 @@ gw_alter_series_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	for (uint32_t i = 0; i < cmd->options.n; i++) {
 		const struct sql_option *o = &cmd->options.items[i];
 
-		if (!gw_is_series_option(o))
+		if (gw_option_group(o) != GW_GROUP_SERIES)
 			continue;
 		if (!x->t->series.window_us)
 			return cmd->kind == SQL_ALTER_SET_OPTIONS
 				   ? only_for_series(x->a, o)
 				   : NULL;
-		if (!can_change(o))
+		if (gw_option_is_fixed(o))
 			return sql_series_refusal(x->a, x->t->name,
 			    arena_printf(x->a, "changing %s", o->name));
 		if (cmd->kind == SQL_ALTER_RESET_OPTIONS &&

@@ -4,7 +4,6 @@
 
 #include "gateway/commands/table/alter.h"
 
-bool gw_is_series_option(const struct sql_option *o);
 /* Reads the options of a new table whose columns are in `t`, and sets
  * t->series. *key is the declared primary key or NULL, and becomes the series
  * key and the time column. Does nothing without the option series_key. */

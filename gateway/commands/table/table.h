@@ -7,9 +7,6 @@
 
 gw_command gw_util_table, gw_util_alter, gw_util_rename, gw_util_truncate;
 
-/* Reads an option of placement, or one that is accepted without effect. */
-struct err *gw_table_option(
-    struct arena *a, const struct sql_option *o, struct gw_placing *place);
 /* WITH (...) and TABLESPACE of an index, or of a key. */
 struct err *gw_check_index(
     struct arena *a, const struct sql_options *o, const char *tablespace);

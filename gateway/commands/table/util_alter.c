@@ -559,12 +559,6 @@ set_owner(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	return gw_new_owner(x->p, cmd->name, cmd->special, role);
 }
 
-static bool
-is_option(const struct sql_option *o, const char *name)
-{
-	return !o->space && strcmp(o->name, name) == 0;
-}
-
 /* Without a value the cluster's default applies. */
 static struct err *
 reshard(struct gw_alter_run *x, const struct sql_option *o)
@@ -598,6 +592,15 @@ distribute(struct gw_alter_run *x, const struct sql_option *o)
 	return NULL;
 }
 
+/* Sets an option of GW_GROUP_LAYOUT, or resets it if `value` is NULL. */
+static struct err *
+change_layout(
+    struct gw_alter_run *x, const char *name, const struct sql_option *value)
+{
+	return strcmp(name, "sharding") == 0 ? reshard(x, value)
+					     : distribute(x, value);
+}
+
 static bool
 has_storage_parameter(const struct sql_alter_cmd *cmd)
 {
@@ -626,45 +629,28 @@ finalize(struct gw_alter_run *x, const struct sql_option *o, bool alone)
 
 	TRY(sql_option_bool(x->a, o, &on));
 	if (!on)
-		return gw_option_error(
+		return GW_OPTION_ERR(
 		    x->a, o, "placement_finalized can only be set to true");
 	if (!alone)
-		return gw_option_error(
+		return GW_OPTION_ERR(
 		    x->a, o, "placement_finalized must be set by itself");
 	add(x, &gw_alter_finalize, NULL);
 	return NULL;
-}
-
-static bool
-names_witness(const struct sql_alter_cmd *cmd)
-{
-	for (uint32_t i = 0; i < cmd->options.n; i++)
-		if (strcmp(cmd->options.items[i].name, "witness") == 0)
-			return true;
-	return false;
-}
-
-/* The options that a sub-command sets or resets, and those it excludes. */
-static unsigned
-options_changed(const struct gw_placing *place)
-{
-	unsigned bits = gw_placing_given(place) | place->reset;
-
-	return bits & GW_PLACE_NODES
-		   ? bits | GW_PLACE_REPLICATION | GW_PLACE_ZONES
-		   : bits;
 }
 
 /* Sub-commands that change different options make one move. */
 static struct err *
 add_place(struct gw_alter_run *x, struct gw_placing *place)
 {
+	unsigned affected =
+	    gw_placing_affected(gw_placing_given(place) | place->reset);
+
 	for (uint32_t i = 0; i < x->n; i++) {
 		struct gw_placing *earlier = x->list[i].arg;
 
 		if (x->list[i].op != &gw_alter_place)
 			continue;
-		if (options_changed(earlier) & options_changed(place))
+		if ((gw_placing_given(earlier) | earlier->reset) & affected)
 			return ERR(x->a, ERRCODE_INVALID_PARAMETER_VALUE,
 			    "cannot change the placement of table \"%.*s\" "
 			    "twice in one statement",
@@ -685,18 +671,20 @@ set_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	TRY(keep_storage_parameters(x, cmd));
 	for (uint32_t i = 0; i < cmd->options.n; i++) {
 		const struct sql_option *o = &cmd->options.items[i];
+		const enum gw_option_group group = gw_option_group(o);
 
-		if (is_option(o, "distribute_by"))
-			TRY(distribute(x, o));
-		else if (is_option(o, "sharding"))
-			TRY(reshard(x, o));
-		else if (is_option(o, "placement_finalized"))
+		if (group == GW_GROUP_LAYOUT)
+			TRY(change_layout(x, o->name, o));
+		else if (group == GW_GROUP_PLACEMENT)
+			TRY(gw_placing_read(x->a, o, place));
+		else if (!o->space && !strcmp(o->name, "placement_finalized"))
 			TRY(finalize(
 			    x, o, cmd->options.n == 1 && x->stmt->n_cmds == 1));
-		else if (!gw_is_series_option(o))
-			TRY(gw_table_option(x->a, o, place));
+		else if (group == GW_GROUP_NONE && !gw_is_storage_parameter(o))
+			return gw_option_unknown(x->a, o);
 	}
-	if (place->unmirrored != x->t->unmirrored && names_witness(cmd))
+	if (place->unmirrored != x->t->unmirrored &&
+	    sql_option_find(&cmd->options, "witness"))
 		return ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "cannot change whether witnesses mirror table \"%.*s\" "
 		    "after it has been created",
@@ -719,10 +707,8 @@ reset_options(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	for (uint32_t i = 0; i < cmd->options.n; i++) {
 		const struct sql_option *o = &cmd->options.items[i];
 
-		if (is_option(o, "distribute_by"))
-			TRY(distribute(x, NULL));
-		if (is_option(o, "sharding"))
-			TRY(reshard(x, NULL));
+		if (gw_option_group(o) == GW_GROUP_LAYOUT)
+			TRY(change_layout(x, o->name, NULL));
 		place->reset |=
 		    gw_placing_option(o->name) & gw_placing_given(&now);
 	}
@@ -849,11 +835,12 @@ is_read_by_using(const struct gw_alter_run *x, const char *column)
 static enum pass
 pass_of(const struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
-	if (adds_row_key(x, cmd) ||
-	    (commands[cmd->kind].pass == OTHERS &&
-		(sql_option_find(&cmd->options, "distribute_by") ||
-		    sql_option_find(&cmd->options, "sharding"))))
+	if (adds_row_key(x, cmd))
 		return ROW_KEY;
+	for (uint32_t i = 0; i < cmd->options.n; i++)
+		if (commands[cmd->kind].pass == OTHERS &&
+		    gw_option_group(&cmd->options.items[i]) == GW_GROUP_LAYOUT)
+			return ROW_KEY;
 	if (cmd->kind == SQL_ALTER_ADD_CONSTRAINT &&
 	    (cmd->constraint->kind == SQL_CON_UNIQUE ||
 		cmd->constraint->kind == SQL_CON_EXCLUDE ||

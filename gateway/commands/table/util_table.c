@@ -910,7 +910,7 @@ read_distribute(struct making *m, const struct sql_option *o)
 		if (i >= m->t->n_pkey || col == UINT32_MAX ||
 		    m->columns[col].id != m->t->pkey[i])
 			return err_hint(
-			    gw_option_error(m->a, o,
+			    GW_OPTION_ERR(m->a, o,
 				"distribute_by must be a leading prefix of "
 				"the primary key"),
 			    "List the first columns of the primary key, in the "
@@ -944,7 +944,7 @@ read_mixed(struct making *m, const struct sql_option *o)
 
 		if (at == UINT32_MAX || m->columns[at].type != EX_TEXT ||
 		    m->t->series.window_us)
-			return gw_option_error(m->a, o,
+			return GW_OPTION_ERR(m->a, o,
 			    "mixed must list text columns of an open table");
 		m->columns[at].flags |= CL_COL_MIXED;
 	}
@@ -954,17 +954,22 @@ read_mixed(struct making *m, const struct sql_option *o)
 static struct err *
 read_option(struct making *m, const struct sql_option *o)
 {
+	const enum gw_option_group group = gw_option_group(o);
+
 	if (m->t->open && o->list.n && strcmp(o->name, "mixed") == 0)
 		return read_mixed(m, o);
 	if (!o->space && strcmp(o->name, "oids") == 0)
 		return read_oids(m, o);
-	if (!o->space && strcmp(o->name, "sharding") == 0)
-		return gw_sharding_read(m->a, o, &m->t->sharding);
-	if (gw_is_series_option(o))
+	if (group == GW_GROUP_NONE)
+		return gw_is_storage_parameter(o) ? NULL
+						  : gw_option_unknown(m->a, o);
+	if (group == GW_GROUP_SERIES)
 		return NULL;
-	if (!o->space && strcmp(o->name, "distribute_by") == 0)
-		return read_distribute(m, o);
-	TRY(gw_table_option(m->a, o, &m->t->place));
+	if (group == GW_GROUP_LAYOUT)
+		return strcmp(o->name, "sharding") == 0
+			   ? gw_sharding_read(m->a, o, &m->t->sharding)
+			   : read_distribute(m, o);
+	TRY(gw_placing_read(m->a, o, &m->t->place));
 	/* So far, only the annotation of a dump counts as inherited. */
 	if (m->t->place.inherited & gw_placing_option(o->name) & GW_PLACE_ZONES)
 		return gw_placing_check_restored(

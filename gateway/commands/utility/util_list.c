@@ -163,7 +163,7 @@ table_row(
 	const struct cl_placement *pl =
 	    cl_catalog_placement(p->env->catalog, t->placement);
 	const struct cl_placement *wanted =
-	    t->goes_to ? cl_catalog_placement(p->env->catalog, t->goes_to) : pl;
+	    cl_table_destination(p->env->catalog, t);
 	const struct cl_object *schema =
 	    cl_find(p->env->catalog, CL_SCHEMA, t->schema);
 	const char *retention =

@@ -1,8 +1,7 @@
 /* pg_class, and what has one row for a relation of one kind: pg_index,
  * pg_sequence and pg_rewrite. */
 #include "cluster/options.h"
-#include "cluster/zones.h"
-#include "gateway/schema/sharding.h"
+#include "gateway/schema/table_options.h"
 #include "gateway/session/context.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/dump.h"
@@ -11,7 +10,6 @@
 #include "gateway/system/pg_catalog/partitions.h"
 #include "gateway/system/skaidb/index_status.h"
 #include "sql/bind/locale.h"
-#include "sql/bind/modify/series_rules.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
 #include "sql/constraint/opclass.h"
@@ -23,102 +21,6 @@
 
 /* ---- reloptions ---- */
 
-static void
-put_item(struct buf *b, struct str item)
-{
-	if (b->len)
-		buf_u8(b, ',');
-	buf_str(b, item);
-}
-
-static struct str
-pinned_nodes(struct gw_fill *f, const struct cl_placement *p)
-{
-	struct buf b;
-
-	buf_init(&b, f->scratch);
-	for (uint32_t i = 0; i < p->n_pins; i++) {
-		const struct cl_object *m =
-		    cl_find(f->catalog, CL_MEMBER, p->pins[i]);
-
-		put_item(&b,
-		    m && m->u.member.alias.len
-			? m->u.member.alias
-			: str_c(arena_printf(f->scratch, "%u", p->pins[i])));
-	}
-	return buf_view(&b);
-}
-
-static struct str
-distribution(struct gw_fill *f, const struct cl_table *t)
-{
-	struct buf b;
-
-	buf_init(&b, f->scratch);
-	for (uint32_t i = 0; cl_table_has_key(t) && i < t->n_distribute; i++)
-		put_item(&b, cl_table_column_id(t, t->pkey[i])->name);
-	for (uint32_t i = 0; !cl_table_has_key(t) && i < t->n_columns; i++)
-		if (t->columns[i].flags & CL_COL_DISTRIBUTES)
-			put_item(&b, t->columns[i].name);
-	return buf_view(&b);
-}
-
-static struct str
-add_duration(struct arena *a, struct str list, struct str name, int64_t us)
-{
-	return us ? cl_options_set(
-			a, list, name, str_c(sql_series_duration(a, us)))
-		  : list;
-}
-
-static struct str
-add_series_options(
-    struct arena *a, struct str list, const struct cl_table *t, struct str key)
-{
-	list = cl_options_set(a, list, STR("series_key"), key);
-	list = cl_options_set(a, list, STR("time_column"),
-	    cl_table_column_id(t, t->pkey[t->n_pkey - 1])->name);
-	list = add_duration(a, list, STR("retention"), t->series.retention_us);
-	list = add_duration(a, list, STR("ooo"), t->series.late_us);
-	return add_duration(
-	    a, list, STR("chunk_interval"), t->series.window_us);
-}
-
-/* The storage parameters, then the placement where it is not the default. */
-static struct str
-table_options(struct gw_fill *f, const struct cl_table *t)
-{
-	const struct cl_placement *p = cl_catalog_placement(
-	    f->catalog, t->goes_to ? t->goes_to : t->placement);
-	struct str list = t->options, by = distribution(f, t);
-	struct arena *a = f->scratch;
-
-	if (gw_session_dumps(f->session))
-		return list;
-	if (p && p->kind == CL_PLACE_REPLICATION)
-		list = cl_options_set(a, list, STR("replication"),
-		    str_c(arena_printf(a, "%u", p->replication)));
-	if (p && p->kind == CL_PLACE_PINS)
-		list =
-		    cl_options_set(a, list, STR("nodes"), pinned_nodes(f, p));
-	if (p && p->zones.len)
-		list = cl_options_set(
-		    a, list, STR("zones"), cl_zones_text(a, p->zones));
-	if (p && p->leader_zone.len)
-		list =
-		    cl_options_set(a, list, STR("leader_zone"), p->leader_zone);
-	if (t->series.window_us)
-		list = add_series_options(a, list, t, by);
-	else if (by.len)
-		list = cl_options_set(a, list, STR("distribute_by"), by);
-	if (gw_sharding_of(f->catalog, t))
-		list = cl_options_set(
-		    a, list, STR("sharding"), gw_sharding_name(t));
-	if (t->unmirrored)
-		list = cl_options_set(a, list, STR("witness"), STR("false"));
-	return list;
-}
-
 static struct str
 options_of(struct gw_fill *f, const struct gw_pg_class *c)
 {
@@ -126,7 +28,12 @@ options_of(struct gw_fill *f, const struct gw_pg_class *c)
 		return c->index ? c->index->options : c->table->pkey_options;
 	if (c->kind == 'v' && c->object)
 		return c->object->u.view.options;
-	return c->table ? table_options(f, c->table) : STR_NONE;
+	if (!c->table)
+		return STR_NONE;
+	/* A dump has skaidb's own options in an annotation. */
+	return gw_session_dumps(f->session)
+		   ? c->table->options
+		   : gw_table_options(f->scratch, f->catalog, c->table);
 }
 
 /* ---- pg_class ---- */

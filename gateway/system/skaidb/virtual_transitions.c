@@ -156,8 +156,7 @@ add_table(struct sql_virtual_rows *out, struct arena *a, const struct known *k,
     const struct cl_table *t)
 {
 	const struct cl_catalog *c = k->catalog;
-	const struct cl_placement *p =
-	    cl_catalog_placement(c, t->goes_to ? t->goes_to : t->placement);
+	const struct cl_placement *p = cl_table_destination(c, t);
 	const char *phase = cl_table_move_phase(c, t);
 	struct val *v;
 

@@ -403,8 +403,7 @@ struct err *
 cl_acl_grant(struct arena *a, const struct cl_acl_context *x,
     struct cl_acl *acl, struct cl_grant g)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(x->catalog);
-	uint32_t most = cluster && cluster->level >= CL_FEATURE_MANY_GRANTS
+	uint32_t most = cl_has_level(x->catalog, CL_FEATURE_MANY_GRANTS)
 			    ? CL_ACL_ENTRIES_MAX
 			    : CL_ACL_ENTRIES_OLD_MAX;
 

@@ -18,12 +18,10 @@ may_adopt(const struct cl_placement *p)
 const struct cl_placement *
 cl_adoption_target(const struct cl_catalog *c, const struct cl_placement *p)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 	const struct cl_object *o;
 	size_t at = 0;
 
-	if (!cluster || cluster->level < CL_FEATURE_RANGED_PLACEMENTS ||
-	    p->retired)
+	if (!cl_has_level(c, CL_FEATURE_RANGED_PLACEMENTS) || p->retired)
 		return NULL;
 	while ((o = cl_each(c, CL_PLACEMENT, &at)) &&
 	       (o->id < p->id || p->superseded)) {

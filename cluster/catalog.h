@@ -1028,6 +1028,9 @@ const struct cl_object *cl_each(
     const struct cl_catalog *c, enum cl_kind kind, size_t *at);
 
 const struct cl_cluster *cl_catalog_cluster(const struct cl_catalog *c);
+/* Whether the cluster has at least that feature level (feature.h). False if `c`
+ * is NULL or has no cluster yet. */
+bool cl_has_level(const struct cl_catalog *c, uint32_t level);
 /* Is it what a witness shows, which nobody can change? */
 bool cl_catalog_is_mirror(const struct cl_catalog *c);
 /* Also that of a unique index' entries, under the index' id; nothing else finds

@@ -121,6 +121,14 @@ cl_catalog_cluster(const struct cl_catalog *c)
 	return o ? &o->u.cluster : NULL;
 }
 
+bool
+cl_has_level(const struct cl_catalog *c, uint32_t level)
+{
+	const struct cl_cluster *cluster = c ? cl_catalog_cluster(c) : NULL;
+
+	return cluster && cluster->level >= level;
+}
+
 const struct cl_table *
 cl_catalog_table(const struct cl_catalog *c, uint32_t id)
 {

@@ -359,7 +359,7 @@ cl_ddl_follow(struct cl_ddl *d)
 	bool moves = false;
 	size_t at = 0;
 
-	if (cl_catalog_cluster(c)->level < CL_FEATURE_MOVES)
+	if (!cl_has_level(c, CL_FEATURE_MOVES))
 		return false;
 	/* A table that is about to leave needs the members where it is, and
 	 * takes a placement's id. */

@@ -309,10 +309,7 @@ set_via(struct route *t, uint32_t via)
 static bool
 has_level(const struct cl_router *r, uint32_t level)
 {
-	const struct cl_catalog *c = r->catalog(r->owner);
-	const struct cl_cluster *cluster = c ? cl_catalog_cluster(c) : NULL;
-
-	return cluster && cluster->level >= level;
+	return cl_has_level(r->catalog(r->owner), level);
 }
 
 /* Only members have detours, which also bounds the number of routes. */

@@ -332,8 +332,7 @@ cl_index_wants_entry_table(
 	    t ? cl_catalog_placement(c, t->placement) : NULL;
 	uint32_t nodes = cl_entry_table_nodes(c, x->covering, has);
 
-	return p && p->ranged &&
-	       cl_catalog_cluster(c)->level >= CL_FEATURE_ENTRY_TABLES &&
+	return p && p->ranged && cl_has_level(c, CL_FEATURE_ENTRY_TABLES) &&
 	       suits_entry_table(t, x, x->entries && !x->covering) &&
 	       (!nodes || !is_seldom_read(c, x)) &&
 	       cl_table_is_wider(c, t, nodes);
@@ -347,8 +346,7 @@ cl_outdated_index_wants_entry_table(
 	const struct cl_placement *p =
 	    t ? cl_catalog_placement(c, t->placement) : NULL;
 
-	return p && p->ranged &&
-	       cl_catalog_cluster(c)->level >= CL_FEATURE_OUTDATED_LOOKUPS &&
+	return p && p->ranged && cl_has_level(c, CL_FEATURE_OUTDATED_LOOKUPS) &&
 	       suits_entry_table(t, x, cl_index_names_owners(x));
 }
 

@@ -395,8 +395,7 @@ void
 cl_placement_create(
     struct arena *a, const struct cl_catalog *c, struct cl_placement *p)
 {
-	p->ranged =
-	    cl_catalog_cluster(c)->level >= CL_FEATURE_RANGED_PLACEMENTS;
+	p->ranged = cl_has_level(c, CL_FEATURE_RANGED_PLACEMENTS);
 	p->n_slots = p->ranged ? cl_placement_groups_needed(c, p) : 0;
 	p->n_slotless = 0;
 	p->slots = NULL;
@@ -700,7 +699,7 @@ note_fewest(const struct cl_catalog *c, struct cl_placement *p,
 {
 	struct cl_placement next = *p;
 
-	if (cl_catalog_cluster(c)->level < CL_FEATURE_SNAPSHOTS)
+	if (!cl_has_level(c, CL_FEATURE_SNAPSHOTS))
 		return;
 	next.slots = slots;
 	for (uint32_t i = 0; i < p->n_slots; i++)

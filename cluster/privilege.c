@@ -228,8 +228,7 @@ cl_acl_initial(struct arena *a, const struct cl_catalog *c,
 	cl_acl_sort(&acl);
 	if (!cl_acl_equal(&acl, &usual))
 		return cl_acl_encode(a, &acl);
-	return kind == CL_ACL_SCHEMA &&
-		       cl_catalog_cluster(c)->level >= CL_FEATURE_PRIVILEGES
+	return kind == CL_ACL_SCHEMA && cl_has_level(c, CL_FEATURE_PRIVILEGES)
 		   ? CL_ACL_MARKED_DEFAULT
 		   : STR_NONE;
 }
@@ -381,7 +380,7 @@ cl_object_acls_give(struct arena *a, const struct cl_catalog *c,
 		return;
 	if (!cl_acl_is_default(s.stored) ||
 	    (o->kind == CL_SCHEMA && !s.stored.len &&
-		cl_catalog_cluster(c)->level >= CL_FEATURE_PRIVILEGES))
+		cl_has_level(c, CL_FEATURE_PRIVILEGES)))
 		give(a, cl_securable_acl(a, &s), s.context.owner, owner,
 		    cl_acl_field(o));
 	columns = s.n_columns ? cl_acl_columns(a, o) : NULL;

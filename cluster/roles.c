@@ -95,11 +95,8 @@ cl_role_expired(const struct cl_role *r, int64_t unix_us)
 uint32_t
 cl_memberships_max(const struct cl_catalog *c)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
-
-	return cluster && cluster->level >= CL_FEATURE_MANY_GRANTS
-		   ? CL_MEMBERSHIPS_MAX
-		   : CL_MEMBERSHIPS_OLD_MAX;
+	return cl_has_level(c, CL_FEATURE_MANY_GRANTS) ? CL_MEMBERSHIPS_MAX
+						       : CL_MEMBERSHIPS_OLD_MAX;
 }
 
 const struct cl_membership *

@@ -42,8 +42,8 @@ cl_spread_older(
 	const struct cl_object *o;
 	size_t at = 0;
 
-	if (cl_catalog_cluster(c)->level < CL_FEATURE_SHARD_MERGES ||
-	    !p->ranged || p->n_slotless || p->n_slots >= enough)
+	if (!cl_has_level(c, CL_FEATURE_SHARD_MERGES) || !p->ranged ||
+	    p->n_slotless || p->n_slots >= enough)
 		return shares;
 	while ((o = cl_each(c, CL_PLACEMENT, &at)) && o->id < p->id) {
 		const struct cl_placement *older = &o->u.placement;

@@ -17,8 +17,8 @@ base_table(const struct cl_catalog *c, uint32_t id)
 bool
 cl_transfer_may_begin(const struct cl_catalog *c, const struct cl_placement *p)
 {
-	return cl_catalog_cluster(c)->level >= CL_FEATURE_ORDERED_SHARDS &&
-	       p->ranged && cl_adoption_is_quiet(c, p);
+	return cl_has_level(c, CL_FEATURE_ORDERED_SHARDS) && p->ranged &&
+	       cl_adoption_is_quiet(c, p);
 }
 
 /* A table that its transaction has created has no other writers to stop. So the

@@ -34,12 +34,9 @@ ex_correct_call(const struct cl_catalog *catalog, struct expr *e)
 		return;
 	for (size_t i = 0; i < sizeof corrections / sizeof *corrections; i++) {
 		const struct correction *c = &corrections[i];
-		const struct cl_cluster *cluster;
 
-		if (e->u.func->id != c->old)
-			continue;
-		cluster = cl_catalog_cluster(catalog);
-		if (cluster && cluster->level >= c->level &&
+		if (e->u.func->id == c->old &&
+		    cl_has_level(catalog, c->level) &&
 		    (!c->affects || c->affects(e)))
 			e->u.func = ex_func(c->corrected);
 	}

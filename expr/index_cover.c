@@ -8,11 +8,9 @@ bool
 ex_index_may_cover(const struct cl_catalog *c, const struct cl_table *t,
     const struct cl_index *index)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
-
 	return index->n_include && !index->method.len && !t->open &&
-	       !t->series.window_us && cluster &&
-	       cluster->level >= CL_FEATURE_COVERING_INDEXES;
+	       !t->series.window_us &&
+	       cl_has_level(c, CL_FEATURE_COVERING_INDEXES);
 }
 
 static bool

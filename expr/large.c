@@ -174,10 +174,8 @@ ex_large_target(const struct cl_table *t)
 bool
 ex_large_allowed(const struct cl_catalog *c, const struct cl_table *t)
 {
-	const struct cl_cluster *cluster = c ? cl_catalog_cluster(c) : NULL;
-
-	return cluster && cluster->level >= CL_FEATURE_LARGE_VALUES &&
-	       !t->index && !t->series.window_us;
+	return cl_has_level(c, CL_FEATURE_LARGE_VALUES) && !t->index &&
+	       !t->series.window_us;
 }
 
 /* ---- reading ---- */

@@ -241,8 +241,7 @@ store_serial(struct st_relay *y, struct arena *a, uint64_t serial)
 	struct cl_ddl *d;
 
 	if (stored >= serial || stored > y->absent_have || n->witness ||
-	    cl_catalog_cluster(n->catalog.snap)->level <
-		CL_FEATURE_STORED_SERIAL ||
+	    !cl_has_level(n->catalog.snap, CL_FEATURE_STORED_SERIAL) ||
 	    mutate("relay_serial_unstored"))
 		return true;
 	d = cl_ddl_new(a, st_catalog_pin(n, a));

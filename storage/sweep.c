@@ -207,14 +207,13 @@ static cl_stamp
 held_from(const struct st_group *g, const struct stones *s)
 {
 	struct st_node *n = g->node;
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 	cl_stamp held = st_holds_lowest(n);
 	uint32_t full = 0;
 
 	if (s->gid.placement == CL_PLACEMENT_CATALOG)
 		held = cl_stamp_min(held, cl_slots_lowest(n->catalog.snap));
-	if (g->n_members == 1 || held >= s->before || !c ||
-	    c->level < CL_FEATURE_FOLLOWER_HISTORY ||
+	if (g->n_members == 1 || held >= s->before ||
+	    !cl_has_level(n->catalog.snap, CL_FEATURE_FOLLOWER_HISTORY) ||
 	    mutate("full_leader_drops_held"))
 		return UINT64_MAX;
 	for (uint32_t i = 0; i < g->n_members; i++)

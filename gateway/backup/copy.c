@@ -46,11 +46,9 @@ name_table(const struct gw_copy *c, uint32_t id, struct err *e)
 void
 gw_copy_allow_partial(struct gw_job *j, struct arena *a, struct gw_copy *c)
 {
-	const struct cl_cluster *then = cl_catalog_cluster(c->catalog);
-
 	if (gw_has_level(j->stmt, CL_FEATURE_PARTIAL_BACKUPS))
 		c->reach = gw_reach_new(j, a, c->until, c->since != 0);
-	c->by_group = then && then->level >= CL_FEATURE_OMITTED_GROUPS &&
+	c->by_group = cl_has_level(c->catalog, CL_FEATURE_OMITTED_GROUPS) &&
 		      gw_has_level(j->stmt, CL_FEATURE_OMITTED_GROUPS);
 }
 

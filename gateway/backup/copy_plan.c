@@ -181,9 +181,7 @@ finish_list(struct listing *l)
 static struct err *
 check_level(struct arena *a, const struct cl_catalog *c)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
-
-	if (cluster && cluster->level >= CL_FEATURE_SNAPSHOTS)
+	if (cl_has_level(c, CL_FEATURE_SNAPSHOTS))
 		return NULL;
 	return err_detail(ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
 	    "The cluster's feature level was below %u.",

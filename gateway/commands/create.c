@@ -147,8 +147,7 @@ gw_declare_collation(
 				    sql_is_name_type(column->type) &&
 				    sql_creates_exact_types(p->arena, &p->env);
 	if (ex_collation_orders_bytes(column->collation) &&
-	    cl_catalog_cluster(p->env.catalog)->level <
-		CL_FEATURE_OPTIONAL_FIELDS)
+	    !cl_has_level(p->env.catalog, CL_FEATURE_OPTIONAL_FIELDS))
 		column->collation = EX_COLLATION_DEFAULT;
 	return NULL;
 }

@@ -223,8 +223,8 @@ set_sequence_persistence(struct gw_portal *p, const struct sql_alter_table *at)
 	struct gw_target t;
 
 	TRY(find(p, at->object, &at->table, at->if_exists, &t));
-	if (!t.object || cl_catalog_cluster(p->env.catalog)->level <
-			     CL_FEATURE_OBJECT_DETAILS)
+	if (!t.object ||
+	    !cl_has_level(p->env.catalog, CL_FEATURE_OBJECT_DETAILS))
 		return NULL;
 	change.id = t.object->id;
 	if (cl_id_is_temp(change.id))

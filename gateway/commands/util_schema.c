@@ -175,10 +175,10 @@ gw_util_create_schema(struct gw_session *s, struct gw_portal *p)
 		TRY(check_element(p->arena, cs->elements[i], name));
 	/* At feature level 2 every schema is its database's owner's. */
 	if (db && owner != db->u.database.owner &&
-	    (cs->owner || cl_catalog_cluster(p->env.catalog)->level >=
-			      CL_FEATURE_OPTIONAL_FIELDS))
+	    (cs->owner ||
+		cl_has_level(p->env.catalog, CL_FEATURE_OPTIONAL_FIELDS)))
 		def.owner = owner;
-	if (cl_catalog_cluster(p->env.catalog)->level >= CL_FEATURE_PRIVILEGES)
+	if (cl_has_level(p->env.catalog, CL_FEATURE_PRIVILEGES))
 		def.owner = owner;
 	e = gw_check_schema_name(p->arena, name);
 	if (e && !(cs->if_not_exists && err_is(e, ERRCODE_DUPLICATE_SCHEMA)))

@@ -35,12 +35,9 @@ uint64_t
 gw_expired_before(
     struct gw_worker *w, struct arena *a, uint64_t now_us, uint64_t age_us)
 {
-	const struct cl_cluster *c =
-	    cl_catalog_cluster(gw_catalog_now(w->catalog));
-
 	if (!age_us)
 		return 0;
-	if (c && c->level >= CL_FEATURE_TIME_SYNC)
+	if (cl_has_level(gw_catalog_now(w->catalog), CL_FEATURE_TIME_SYNC))
 		now_us = ask_nodes(w, a, now_us, age_us);
 	return now_us > age_us ? now_us - age_us : 0;
 }

@@ -213,8 +213,7 @@ may_find_empty(const struct gw_stmt *s, const struct cl_table *t)
 	const struct gw_snapshot *snap = s->snapshot;
 
 	return cl_table_was_truncated(t) && !snap->past && snap->catalog &&
-	       cl_catalog_cluster(snap->catalog)->level >=
-		   CL_FEATURE_LOCK_RULES &&
+	       cl_has_level(snap->catalog, CL_FEATURE_LOCK_RULES) &&
 	       !gw_uses_needs_unread(s) &&
 	       !(id_read(snap, t) && gw_uses_earlier(s, cl_table_oid(t)) &&
 		   !mutate("read_table_found_empty"));

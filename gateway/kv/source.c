@@ -469,10 +469,9 @@ bool
 gw_source_runs_programs(struct sql_source *s, const struct cl_table *t)
 {
 	const struct gw_stmt *stmt = gw_source_of(s)->stmt;
-	const struct cl_cluster *c = cl_catalog_cluster(stmt->catalog);
 
-	return c && c->level >= CL_FEATURE_PUSHDOWN && !stmt->within &&
-	       (!t->open || t->series.window_us);
+	return cl_has_level(stmt->catalog, CL_FEATURE_PUSHDOWN) &&
+	       !stmt->within && (!t->open || t->series.window_us);
 }
 
 uint64_t

@@ -369,8 +369,7 @@ change_object(struct granting *x, const struct cl_object *named)
 		acl = cl_securable_acl(ch->own, &s);
 		TRY(change_acl(x, &c, &acl));
 		/* Below that level, what changes nothing still succeeds. */
-		if (cl_catalog_cluster(ch->catalog)->level >=
-			CL_FEATURE_PRIVILEGES ||
+		if (cl_has_level(ch->catalog, CL_FEATURE_PRIVILEGES) ||
 		    !cl_acl_equal(&acl, &c.held))
 			*cl_acl_field(&o) = cl_acl_encode(ch->own, &acl);
 	}

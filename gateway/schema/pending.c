@@ -136,8 +136,7 @@ gw_pending_possible(const struct gw_stmt *s)
 {
 	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
 
-	return s->pending &&
-	       cl_catalog_cluster(now)->level >= CL_FEATURE_TRANSACTIONAL_DDL;
+	return s->pending && cl_has_level(now, CL_FEATURE_TRANSACTIONAL_DDL);
 }
 
 bool

@@ -75,8 +75,8 @@ gw_renumber_check(
 static bool
 keeps_oid(const struct gw_renumbering *m, uint32_t id)
 {
-	return cl_id_is_temp(id) || cl_catalog_cluster(m->ch->catalog)->level >=
-					CL_FEATURE_TRANSACTIONAL_DDL;
+	return cl_id_is_temp(id) ||
+	       cl_has_level(m->ch->catalog, CL_FEATURE_TRANSACTIONAL_DDL);
 }
 
 static void

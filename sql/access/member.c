@@ -91,8 +91,7 @@ sql_members_initial_acls(
 	struct str acl = initial_acl(a, c, def);
 	struct buf acls;
 
-	if (!acl.len ||
-	    cl_catalog_cluster(c)->level < CL_FEATURE_EXTENSION_ACLS)
+	if (!acl.len || !cl_has_level(c, CL_FEATURE_EXTENSION_ACLS))
 		return STR_NONE;
 	buf_init(&acls, a);
 	for (size_t i = 0; (f = ex_func_at(i)); i++)

@@ -241,9 +241,7 @@ sql_view_has_option(const struct cl_view *v, struct str option)
 uint32_t
 sql_view_definer(const struct cl_catalog *c, const struct cl_view *v)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
-
-	if (!cluster || cluster->level < CL_FEATURE_PRIVILEGES ||
+	if (!cl_has_level(c, CL_FEATURE_PRIVILEGES) ||
 	    sql_view_has_option(v, STR("security_invoker")))
 		return 0;
 	return v->owner;

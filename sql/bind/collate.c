@@ -677,9 +677,7 @@ with_number(struct sql_bind *b, uint32_t func, uint32_t type, struct expr *e,
 static bool
 keys_travel(const struct sql_bind *b, uint32_t type)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(b->env->catalog);
-
-	return cluster && cluster->level >= CL_FEATURE_LOCALES &&
+	return cl_has_level(b->env->catalog, CL_FEATURE_LOCALES) &&
 	       type != EX_NAME && type != EX_NAME_ARRAY;
 }
 

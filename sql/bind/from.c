@@ -296,10 +296,9 @@ apply_alias(
 	const struct sql_alias left = sql_remaining_alias(b, r, *written),
 			       *al = &left;
 	/* Earlier releases would shift the aliases if a column were dropped. */
-	const bool depends = al->n_columns && b->env->stored &&
-			     b->env->stored->uses &&
-			     cl_catalog_cluster(b->env->catalog)->level <
-				 CL_FEATURE_BOUND_DEFINITIONS;
+	const bool depends =
+	    al->n_columns && b->env->stored && b->env->stored->uses &&
+	    !cl_has_level(b->env->catalog, CL_FEATURE_BOUND_DEFINITIONS);
 
 	if (al->name)
 		r->name = al->name;

@@ -137,11 +137,9 @@ sql_index_order_locale(struct arena *a, const struct cl_catalog *c,
     const struct cl_index_column *column, uint32_t collation)
 {
 	const struct sql_env env = {.catalog = c, .database = t->database};
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 
-	if (!cluster || cluster->level < CL_FEATURE_LOCALES || t->open ||
-	    x->method.len || x->exclusion ||
-	    !ex_order_key_suits(column->type) ||
+	if (!cl_has_level(c, CL_FEATURE_LOCALES) || t->open || x->method.len ||
+	    x->exclusion || !ex_order_key_suits(column->type) ||
 	    !ex_collation_is_deterministic(collation) ||
 	    strstr(arena_cstr(a, column->opclass), "_pattern_ops"))
 		return STR_NONE;

@@ -65,11 +65,9 @@ sql_standard_domain(uint32_t oid)
 static bool
 means_domain(const struct sql_env *env, const struct sql_name *n)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(env->catalog);
-
 	if (env->stored && !env->stored->recording)
 		return sql_stored_find(env->stored, true, n);
-	return cluster && cluster->level >= CL_FEATURE_SYSTEM_TYPES;
+	return cl_has_level(env->catalog, CL_FEATURE_SYSTEM_TYPES);
 }
 
 /* Returns a type OID, or 0. A domain that admits every value stands for its

@@ -47,9 +47,7 @@ struct err *
 sql_system_expr(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
     uint32_t id, int position, struct expr **out)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(b->env->catalog);
-
-	if (!cluster || cluster->level < CL_FEATURE_SYSTEM_COLUMNS)
+	if (!cl_has_level(b->env->catalog, CL_FEATURE_SYSTEM_COLUMNS))
 		return err_at(
 		    ERR(b->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 			"system column \"%s\" needs feature level %u",

@@ -43,8 +43,7 @@ sql_system_row_find(
 	const struct sql_virtual *view =
 	    env->find_virtual ? env->find_virtual(a, env, name) : NULL;
 
-	return view && cl_catalog_cluster(env->catalog)->level >=
-			   CL_FEATURE_SYSTEM_TYPES
+	return view && cl_has_level(env->catalog, CL_FEATURE_SYSTEM_TYPES)
 		   ? row_type_of(view->oid)
 		   : NULL;
 }
@@ -57,7 +56,7 @@ sql_system_row_in(const struct cl_catalog *c, uint32_t schema, struct str name)
 	for (uint32_t i = 0; i < n_types; i++)
 		if (types[i].u.type.schema == schema &&
 		    str_eq(types[i].u.type.name, name) &&
-		    cl_catalog_cluster(c)->level >= CL_FEATURE_SYSTEM_TYPES)
+		    cl_has_level(c, CL_FEATURE_SYSTEM_TYPES))
 			return sql_type_oid(&types[i]);
 	return 0;
 }

@@ -26,14 +26,13 @@ reg_type(enum cl_kind kind)
 static uint32_t
 built_in(const struct sql_env *env, enum cl_kind kind, struct str name)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(env->catalog);
 	uint32_t number;
 
 	if (kind != CL_COLLATION)
 		return ex_ts_builtin(reg_type(kind), name);
 	if (!ex_collation_find(name, &number) ||
 	    (ex_collation_is_recent(number) &&
-		(!cluster || cluster->level < CL_FEATURE_LOCALES)))
+		!cl_has_level(env->catalog, CL_FEATURE_LOCALES)))
 		return 0;
 	return ex_collation_oid(number);
 }

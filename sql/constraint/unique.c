@@ -320,11 +320,10 @@ may_be_others(const struct sql_unique *u, uint32_t i)
 bool
 sql_unique_may_leave(const struct sql_env *env, const struct cl_index *x)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(env->catalog);
 	uint8_t draw;
 
 	if (x->state != CL_INDEX_BUILDING || !x->unique || x->deferrable ||
-	    !cluster || cluster->level < CL_FEATURE_TASKS || !env->ex->random)
+	    !cl_has_level(env->catalog, CL_FEATURE_TASKS) || !env->ex->random)
 		return false;
 	env->ex->random(env->ex->arg, &draw, sizeof draw);
 	return draw % CATCH_UP_ONE_IN != 0;

@@ -199,10 +199,7 @@ check_searchable(struct indexing *x, const struct sql_index_elem *el,
 static bool
 records_written_keys(const struct indexing *x)
 {
-	const struct cl_cluster *cluster =
-	    cl_catalog_cluster(x->b.env->catalog);
-
-	return cluster && cluster->level >= CL_FEATURE_WRITTEN_KEYS &&
+	return cl_has_level(x->b.env->catalog, CL_FEATURE_WRITTEN_KEYS) &&
 	       !is_search(x);
 }
 

@@ -131,7 +131,7 @@ sql_bind_opclass(struct arena *a, const struct sql_env *env,
 		TRY(sql_member_use(a, env, c->extension, schema));
 	if (!el->opclass_options)
 		return NULL;
-	if (cl_catalog_cluster(env->catalog)->level < CL_FEATURE_GIST_INDEXES)
+	if (!cl_has_level(env->catalog, CL_FEATURE_GIST_INDEXES))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "operator class options need feature level %u",
 		    CL_FEATURE_GIST_INDEXES);

@@ -156,7 +156,7 @@ sql_part_key_define(struct arena *a, const struct sql_env *env,
 	buf_u8(&text, ')');
 	*stored = sql_recorded(b.env, buf_view(&text));
 	out->key = stored;
-	if (cl_catalog_cluster(env->catalog)->level >= CL_FEATURE_LOCALES)
+	if (cl_has_level(env->catalog, CL_FEATURE_LOCALES))
 		out->icu_version = (uint32_t)ex_icu_version();
 	return NULL;
 }

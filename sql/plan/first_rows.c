@@ -463,8 +463,7 @@ sql_push_first_rows(struct sql_plan_node *scan, const struct sql_query *q,
 	    !g->first || g->first > EX_PROGRAM_LIMIT_MAX ||
 	    ((g->n_groups || g->ties) && !nodes_select_rows(x)) ||
 	    (g->ties == EX_TIES_DENSE &&
-		cl_catalog_cluster(x->env->catalog)->level <
-		    CL_FEATURE_DENSE_RANK) ||
+		!cl_has_level(x->env->catalog, CL_FEATURE_DENSE_RANK)) ||
 	    (g->n_groups && (q->n_rels != 1 || !ranking_pays(x, q, g))))
 		return false;
 	p.keys = NEW_N(

@@ -53,11 +53,10 @@ sql_mark_gist_failures(
     struct sql_exec *x, const struct sql_rel *r, struct expr *e)
 {
 	const struct cl_catalog *c = x->env->catalog;
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 	const struct cl_index *index;
 
-	if (r->kind != SQL_REL_TABLE || !cluster ||
-	    cluster->level < CL_FEATURE_NULL_ON_ERROR || !sql_is_fallible(e))
+	if (r->kind != SQL_REL_TABLE ||
+	    !cl_has_level(c, CL_FEATURE_NULL_ON_ERROR) || !sql_is_fallible(e))
 		return e;
 	for (size_t at = 0; (index = cl_index_each(c, r->table->id, &at));) {
 		if (!ex_gist_may_tolerate(index))

@@ -63,9 +63,7 @@ sql_has_written(struct sql_exec *x, const struct sql_rel *r)
 bool
 sql_has_extended_programs(const struct sql_exec *x)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(x->env->catalog);
-
-	return c && c->level >= CL_FEATURE_SCAN_OPTIONS;
+	return cl_has_level(x->env->catalog, CL_FEATURE_SCAN_OPTIONS);
 }
 
 /* ---- costs ---- */

@@ -35,7 +35,6 @@ may_take_part(struct sql_exec *x, const struct sql_rel *r)
 bool
 sql_may_repartition(struct sql_exec *x, const struct sql_query *q)
 {
-	const struct cl_cluster *c;
 	bool spread = false;
 
 	if (!x->src || !x->src->ops->exchange || x->src->lags || x->parent ||
@@ -43,8 +42,7 @@ sql_may_repartition(struct sql_exec *x, const struct sql_query *q)
 	    x->env->disabled & SQL_METHOD_REPARTITION ||
 	    x->plan->effects & SQL_READER_PAUSES || q->n_locked)
 		return false;
-	c = cl_catalog_cluster(x->env->catalog);
-	if (!c || c->level < CL_FEATURE_EXCHANGE)
+	if (!cl_has_level(x->env->catalog, CL_FEATURE_EXCHANGE))
 		return false;
 	for (uint32_t i = 0; i < q->n_rels && !spread; i++)
 		spread = q->rels[i]->kind == SQL_REL_TABLE &&

@@ -49,14 +49,11 @@ add_setting(struct expr *e, void *arg)
 struct expr *
 sql_with_zone(const struct sql_exec *x, struct expr *e)
 {
-	const struct cl_cluster *c;
-
 	if (!e || x->plan->settings_vary ||
 	    x->plan->effects & (SQL_SETS_CONFIG | SQL_OTHERS_SET_CONFIG) ||
 	    !sql_expr_any(e, reads_setting, NULL))
 		return e;
-	c = cl_catalog_cluster(x->env->catalog);
-	if (!c || c->level < CL_FEATURE_ZONED_CALLS)
+	if (!cl_has_level(x->env->catalog, CL_FEATURE_ZONED_CALLS))
 		return e;
 	return sql_rewritten(x->arena, e,
 	    &(struct sql_rewrite){.after = add_setting, .arg = &x});

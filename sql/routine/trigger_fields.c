@@ -38,9 +38,8 @@ sql_trigger_fields(const struct cl_catalog *c, const struct cl_trigger *t)
 {
 	const struct cl_object *o = cl_find(c, CL_ROUTINE, t->routine);
 	uint32_t fields = o ? named_fields(o->u.routine.body.text) : 0;
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 
-	if (!fields || !cluster || cluster->level < CL_FEATURE_SYSTEM_TYPES)
+	if (!fields || !cl_has_level(c, CL_FEATURE_SYSTEM_TYPES))
 		return 0;
 	o = cl_relation_by_oid(c, t->relation);
 	if (!o || o->kind != CL_TABLE)

@@ -68,9 +68,8 @@ add_rows(struct asking *x, uint32_t first)
 	uint16_t slot = x->of[first]->row_slot;
 	/* Gateways of earlier levels set no guards. They notice the entry only
 	 * by a new version of the row. */
-	bool touch =
-	    cl_catalog_cluster(x->c->catalog)->level < CL_FEATURE_ONLINE_DDL ||
-	    mutate("unique_rows_touched");
+	bool touch = !cl_has_level(x->c->catalog, CL_FEATURE_ONLINE_DDL) ||
+		     mutate("unique_rows_touched");
 	struct buf id;
 
 	buf_init(&id, x->c->arena);

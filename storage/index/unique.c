@@ -317,8 +317,7 @@ may_begin(const struct st_claims *c, struct st_group *g, struct walk *w)
 		return false;
 	if (!w->fence) {
 		w->fence = g->applied;
-		w->guarded = cl_catalog_cluster(c->catalog)->level >=
-			     CL_FEATURE_ONLINE_DDL;
+		w->guarded = cl_has_level(c->catalog, CL_FEATURE_ONLINE_DDL);
 	}
 	w->clear = !oldest || oldest->index > w->fence;
 	if (!w->clear)

@@ -501,8 +501,7 @@ check_predecessor(struct st_node *n, struct arena *a, const struct cl_join *m,
 		again->cluster, str_of(n->id.cluster, sizeof n->id.cluster)))
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node belongs to another cluster");
-	if (cl_catalog_cluster(n->catalog.snap)->level <
-	    CL_FEATURE_DAMAGE_REPAIR)
+	if (!cl_has_level(n->catalog.snap, CL_FEATURE_DAMAGE_REPAIR))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "rebuilding a node needs feature level %u",
 		    CL_FEATURE_DAMAGE_REPAIR);

@@ -362,8 +362,7 @@ replace_placements(struct st_node *n, struct arena *a, struct cl_ddl *d)
 		 * adoption starts again under the new number. */
 		p->adoptions.groups = 0;
 		if (p->id != CL_PLACEMENT_CATALOG &&
-		    cl_catalog_cluster(n->catalog.snap)->level >=
-			CL_FEATURE_RANGED_PLACEMENTS)
+		    cl_has_level(n->catalog.snap, CL_FEATURE_RANGED_PLACEMENTS))
 			p->adoptions.begun += ADOPTIONS_SKIPPED;
 		cl_ddl_replace(d, &own);
 	}

@@ -596,8 +596,7 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 	struct str key, value;
 
 	TRY(read_catalog(r, in, &key, &value));
-	if (cl_catalog_cluster(made->catalog)->level >=
-	    CL_FEATURE_ROW_CHECKSUMS) {
+	if (cl_has_level(made->catalog, CL_FEATURE_ROW_CHECKSUMS)) {
 		r->engine->checksums = st_checksums_new(r->arena);
 		st_checksums_enable(r->engine->checksums);
 	}

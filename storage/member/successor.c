@@ -164,7 +164,7 @@ standing_of(const struct cl_catalog *c, const struct cl_member *m)
 {
 	const uint32_t system[] = {CL_PLACEMENT_CATALOG, CL_PLACEMENT_DEFAULT};
 
-	if (cl_catalog_cluster(c)->level < CL_FEATURE_DAMAGE_REPAIR)
+	if (!cl_has_level(c, CL_FEATURE_DAMAGE_REPAIR))
 		return ST_OLD_LEVEL;
 	if (m->leaves)
 		return ST_LEAVING;
@@ -314,7 +314,7 @@ is_redundant(
 	const struct cl_object *o;
 	size_t at = 0;
 
-	if (cl_catalog_cluster(c)->level < CL_FEATURE_DAMAGE_REPAIR)
+	if (!cl_has_level(c, CL_FEATURE_DAMAGE_REPAIR))
 		return false;
 	while ((o = cl_each(c, CL_PLACEMENT, &at))) {
 		const struct cl_placement *p = &o->u.placement;

@@ -233,10 +233,9 @@ replace_in(struct st_node *n, struct arena *a, struct cl_catalog *c,
 static uint32_t
 next_work(const struct cl_catalog *c, uint32_t after)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 	const struct cl_object *o;
 
-	if (after || !cluster || cluster->level < CL_FEATURE_LOST_GROUPS)
+	if (after || !cl_has_level(c, CL_FEATURE_LOST_GROUPS))
 		return 0;
 	for (size_t at = 0; (o = cl_each(c, CL_MEMBER, &at));)
 		if (o->u.member.dead || o->u.member.leaves)

@@ -234,8 +234,7 @@ st_handover_started(struct st_node *n, const struct st_handover *h)
 static bool
 can_start_late(const struct st_node *n)
 {
-	return cl_catalog_cluster(n->catalog.snap)->level >=
-		   CL_FEATURE_RANGED_PLACEMENTS &&
+	return cl_has_level(n->catalog.snap, CL_FEATURE_RANGED_PLACEMENTS) &&
 	       !mutate("never_started_late");
 }
 
@@ -372,7 +371,7 @@ view_splits(struct kv *kv, struct view *v)
 
 	if (!p || !p->ranged)
 		return;
-	if (cl_catalog_cluster(v->catalog)->level < CL_FEATURE_ORDERED_SHARDS)
+	if (!cl_has_level(v->catalog, CL_FEATURE_ORDERED_SHARDS))
 		view_early_splits(kv, v, o);
 	else if (p->splits_to && cl_next_split_parent(p) == v->gid.slot &&
 		 has_state(kv, v->arena, split_gid(p->id, p->n_slots)))

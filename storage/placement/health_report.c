@@ -46,12 +46,11 @@ state_of(struct st_node *n, struct arena *a, struct st_gid gid)
 	struct cl_replica_state r = {
 	    .placement = gid.placement, .slot = gid.slot};
 	struct st_group *g = st_group_find(n, gid.placement, gid.slot);
-	const struct cl_cluster *cluster = cl_catalog_cluster(n->catalog.snap);
 	struct buf voters;
 
 	if (st_torn_abstains(n, g) ||
-	    (st_has_just_started(n, n->id.member) && cluster &&
-		cluster->level >= CL_FEATURE_TORN_LOGS))
+	    (st_has_just_started(n, n->id.member) &&
+		cl_has_level(n->catalog.snap, CL_FEATURE_TORN_LOGS)))
 		r.incomplete = CL_REPLICA_ABSTAINS;
 	if (!g || !st_group_loaded(g))
 		return r;

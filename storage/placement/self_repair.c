@@ -142,7 +142,7 @@ needs_survey(const struct repairer *r)
 	const struct cl_object *o;
 
 	if (!st_leads_catalog(n) ||
-	    cl_catalog_cluster(n->catalog.snap)->level < CL_FEATURE_SELF_REPAIR)
+	    !cl_has_level(n->catalog.snap, CL_FEATURE_SELF_REPAIR))
 		return false;
 	for (size_t at = 0; (o = cl_each(n->catalog.snap, CL_MEMBER, &at));)
 		if (o->u.member.dead || o->u.member.no_room)

@@ -532,12 +532,10 @@ driver_fiber(void *arg)
 	struct driver x = {.node = n};
 
 	while (n->state <= ST_NODE_SERVING) {
-		const struct cl_cluster *cluster =
-		    cl_catalog_cluster(n->catalog.snap);
 		uint64_t version = cl_catalog_version(n->catalog.snap), now;
 
-		if (st_leads_catalog(n) && cluster &&
-		    cluster->level >= CL_FEATURE_ORDERED_SHARDS) {
+		if (st_leads_catalog(n) &&
+		    cl_has_level(n->catalog.snap, CL_FEATURE_ORDERED_SHARDS)) {
 			look(&x);
 		} else {
 			forget(&x);

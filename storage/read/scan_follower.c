@@ -90,14 +90,13 @@ struct err *
 st_scan_delegate(const struct st_scan_ask *ask, struct st_serving *on,
     bool settled, struct cl_page *page)
 {
-	const struct cl_cluster *c =
-	    cl_catalog_cluster(ask->node->catalog.snap);
 	uint32_t followers[CL_COPIES_MAX], n, lacking = 1;
 	bool awaited = false;
 	struct cl_follower_scan m;
 
-	if (ask->delegated || !cl_page_lacks_history(page) || !c ||
-	    c->level < CL_FEATURE_FOLLOWER_HISTORY ||
+	if (ask->delegated || !cl_page_lacks_history(page) ||
+	    !cl_has_level(
+		ask->node->catalog.snap, CL_FEATURE_FOLLOWER_HISTORY) ||
 	    mutate("history_of_leader_only"))
 		return NULL;
 	if (!st_serving_end(on)) {

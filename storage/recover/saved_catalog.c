@@ -117,7 +117,7 @@ is_due(struct st_node *n, uint64_t saved)
 
 	/* A witness has a replica, and its snapshot hides some placements. */
 	if (!p || n->witness || cl_catalog_version(c) <= saved ||
-	    cl_catalog_cluster(c)->level < CL_FEATURE_SAVED_CATALOGS ||
+	    !cl_has_level(c, CL_FEATURE_SAVED_CATALOGS) ||
 	    mutate("catalog_not_saved"))
 		return false;
 	return !g || !st_group_complete(g) ||

@@ -521,14 +521,12 @@ static enum st_pass_mode
 mode_for(const struct pull *p, const struct state *s)
 {
 	const struct st_group *g = p->group;
-	const struct cl_cluster *c;
 
 	if (g->gid.placement == CL_PLACEMENT_CATALOG || p->empties ||
 	    g->resync.sheds ||
 	    (s->damaged && !mutate("damaged_replica_trusted")))
 		return ST_PASS_FULL;
-	c = cl_catalog_cluster(p->node->catalog.snap);
-	if (!c || c->level < CL_FEATURE_COMPARED_RESYNC)
+	if (!cl_has_level(p->node->catalog.snap, CL_FEATURE_COMPARED_RESYNC))
 		return ST_PASS_FULL;
 	if (!g->applied && !mutate("new_replica_trusted"))
 		return ST_PASS_CHECKED;

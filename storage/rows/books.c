@@ -87,9 +87,7 @@ st_books_history(struct st_books *b, struct st_history *h, uint64_t index)
 static bool
 may_share_records(const struct st_books *b)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(b->catalog);
-
-	return c && c->level >= CL_FEATURE_BULK_RECORDS &&
+	return cl_has_level(b->catalog, CL_FEATURE_BULK_RECORDS) &&
 	       b->gid.placement != CL_PLACEMENT_CATALOG;
 }
 

@@ -339,8 +339,7 @@ void
 st_history_lacks_entries(
     struct kv *kv, const struct cl_catalog *c, uint32_t index, cl_stamp stamp)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
-	bool apart = cluster && cluster->level >= CL_FEATURE_ORDERED_SHARDS;
+	bool apart = cl_has_level(c, CL_FEATURE_ORDERED_SHARDS);
 
 	raise_horizons(kv, index, (struct horizons){stamp, apart ? 0 : stamp});
 }

@@ -55,9 +55,7 @@ widest_boundary(cl_stamp after, cl_stamp upto, cl_stamp *width)
 bool
 st_chain_allowed(const struct cl_catalog *c, uint32_t placement)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
-
-	return cluster && cluster->level >= CL_FEATURE_HISTORY_CHAINS &&
+	return cl_has_level(c, CL_FEATURE_HISTORY_CHAINS) &&
 	       placement != CL_PLACEMENT_CATALOG;
 }
 

@@ -299,7 +299,7 @@ st_costly_text_store(struct kv *kv, const struct cl_catalog *c, uint32_t table)
 	struct str none;
 
 	if (!had_costly_text[table % TABLE_CLASSES] || !cl_catalog_cluster(c) ||
-	    cl_catalog_cluster(c)->level < CL_FEATURE_PRECOMPUTE)
+	    !cl_has_level(c, CL_FEATURE_PRECOMPUTE))
 		return;
 	buf_init(&key, kv_scratch(kv));
 	buf_u8(&key, ST_COSTLY_TEXT_RECORD);

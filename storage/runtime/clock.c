@@ -69,10 +69,9 @@ st_clock_restore_steps(
 static bool
 stores_steps(const struct st_node *n)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
 	return n->clock.time.settled &&
-	       (n->clock.stored_us || (c && c->level >= CL_FEATURE_TIME_SYNC));
+	       (n->clock.stored_us ||
+		   cl_has_level(n->catalog.snap, CL_FEATURE_TIME_SYNC));
 }
 
 static bool
@@ -259,25 +258,16 @@ st_clock_may_have_granted(const struct st_node *n)
 	return n->bound_has_steps || n->clock.stored_us;
 }
 
-static bool
-has_level(const struct st_node *n, uint32_t level)
-{
-	const struct cl_cluster *c =
-	    n->catalog.snap ? cl_catalog_cluster(n->catalog.snap) : NULL;
-
-	return c && c->level >= level;
-}
-
 bool
 st_has_snapshots(const struct st_node *n)
 {
-	return has_level(n, CL_FEATURE_SNAPSHOTS);
+	return cl_has_level(n->catalog.snap, CL_FEATURE_SNAPSHOTS);
 }
 
 bool
 st_has_local_snapshots(const struct st_node *n)
 {
-	return has_level(n, CL_FEATURE_LOCAL_SNAPSHOTS);
+	return cl_has_level(n->catalog.snap, CL_FEATURE_LOCAL_SNAPSHOTS);
 }
 
 void

@@ -19,9 +19,7 @@
 static bool
 is_enabled(const struct st_node *n)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	return c && c->level >= CL_FEATURE_GENERATIONS;
+	return cl_has_level(n->catalog.snap, CL_FEATURE_GENERATIONS);
 }
 
 uint64_t
@@ -101,14 +99,13 @@ static void
 put_whereabouts(struct st_node *n, struct arena *a, const struct st_roster *r,
     struct buf *b)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 	struct st_whereabouts w = {.inode = inode_of(n),
 	    .addr = n->lives->addr,
 	    .contacts = NEW_N(a, uint32_t, r->n + 1)};
 
 	if (n->state > ST_NODE_SERVING ||
 	    !(n->lives->former.addr.len ||
-		(c && c->level >= CL_FEATURE_WHEREABOUTS)))
+		cl_has_level(n->catalog.snap, CL_FEATURE_WHEREABOUTS)))
 		return;
 	for (uint32_t i = 0; i < r->n; i++) {
 		uint32_t member = r->entries[i].member;

@@ -17,9 +17,7 @@ st_history_is_complete(struct st_node *n, struct arena *a)
 void
 st_history_note_complete(struct st_node *n, struct arena *a)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	if (c && c->level >= CL_FEATURE_SNAPSHOTS &&
+	if (cl_has_level(n->catalog.snap, CL_FEATURE_SNAPSHOTS) &&
 	    !st_history_is_complete(n, a))
 		(void)st_record_put(n, COMPLETE, FORMAT);
 }

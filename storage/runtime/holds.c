@@ -169,13 +169,12 @@ st_hold_serve(struct st_node *n, const struct cl_history_hold *m)
 void
 st_holds_store(struct st_node *n, struct arena *a)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 	uint64_t now = world_mono_us(n->world);
 	struct st_holds *all = holds_of(n);
 	uint64_t number;
 	struct buf b;
 
-	if (!c || c->level < CL_FEATURE_STORED_HOLDS)
+	if (!cl_has_level(n->catalog.snap, CL_FEATURE_STORED_HOLDS))
 		return;
 	buf_init(&b, a);
 	buf_u8(&b, STORED_FORMAT);
@@ -256,9 +255,8 @@ st_holds_list(struct st_node *n, struct arena *a, struct cl_holds *out)
 bool
 st_shares_history(const struct st_node *n)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	return c && c->level >= CL_FEATURE_SHARED_HOLDS && !n->witness;
+	return cl_has_level(n->catalog.snap, CL_FEATURE_SHARED_HOLDS) &&
+	       !n->witness;
 }
 
 /* Returns NULL if only this node's own holds count. */

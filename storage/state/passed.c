@@ -36,9 +36,7 @@ starts_before_end(struct cl_key_range x, struct cl_key_range y)
 static struct str
 to_log(const struct cl_catalog *c, const struct buf *ranges)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
-
-	return cluster && cluster->level >= CL_FEATURE_LOGGED_RANGES &&
+	return cl_has_level(c, CL_FEATURE_LOGGED_RANGES) &&
 		       st_ranges_are_valid(buf_view(ranges))
 		   ? buf_view(ranges)
 		   : STR_NONE;

@@ -36,9 +36,8 @@ st_skip_is_harmless(const struct cl_catalog *c, struct st_gid gid,
 	struct cur id = cur_of(key);
 	const struct cl_table *t = cl_catalog_table(c, cur_be32(&id));
 	const struct cl_placement *p = cl_catalog_placement(c, gid.placement);
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 
-	if (!cluster || cluster->level < CL_FEATURE_LOGGED_RANGES)
+	if (!cl_has_level(c, CL_FEATURE_LOGGED_RANGES))
 		return true;
 	/* The table is dropped, has no such keys, or a witness omits it. */
 	if (!t || t->ordered != cl_key_is_ordered(key) ||
@@ -76,13 +75,12 @@ void
 st_skipped_note(struct kv *kv, struct arena *a, const struct cl_catalog *c,
     struct st_gid gid, uint32_t table)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(c);
 	const struct cl_object *cause = cause_of(c, gid, table);
 	struct buf key, value;
 	struct str old;
 
-	if (!cause || !cause->stamp || !cluster ||
-	    cluster->level < CL_FEATURE_ORDERED_SHARDS)
+	if (!cause || !cause->stamp ||
+	    !cl_has_level(c, CL_FEATURE_ORDERED_SHARDS))
 		return;
 	buf_init(&key, a);
 	buf_u8(&key, ST_SKIPPED_RECORD);

@@ -151,14 +151,13 @@ poll_fiber(void *arg)
 void
 st_barriers_recover(struct st_node *n)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 	const struct st_group *g = st_group_find(n, CL_PLACEMENT_CATALOG, 0);
 	const struct cl_barriers *in;
 	struct recovery *r;
 	struct arena *a;
 
-	if (!c || c->level < CL_FEATURE_LOCK_RECOVERY || n->witness ||
-	    mutate("barriers_not_recovered"))
+	if (!cl_has_level(n->catalog.snap, CL_FEATURE_LOCK_RECOVERY) ||
+	    n->witness || mutate("barriers_not_recovered"))
 		return;
 	a = arena_new(n->arena, "barrier recovery");
 	r = NEW(a, struct recovery);

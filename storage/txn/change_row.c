@@ -234,7 +234,7 @@ insert_reply(const struct evaluation *v)
 {
 	struct buf b;
 
-	if (cl_catalog_cluster(v->catalog)->level < CL_FEATURE_SYSTEM_COLUMNS)
+	if (!cl_has_level(v->catalog, CL_FEATURE_SYSTEM_COLUMNS))
 		return v->to.returned;
 	buf_init(&b, v->ctx->arena);
 	cl_row_begin(&b, CL_ROW_NEWCOMER);

@@ -372,11 +372,10 @@ static bool
 suits_parallel(const struct commit *c)
 {
 	const struct st_node *n = c->node;
-	const struct cl_cluster *cluster = cl_catalog_cluster(n->catalog.snap);
 	size_t bytes = 0;
 
-	if (!n->conf.parallel_commit || !cluster ||
-	    cluster->level < CL_FEATURE_PARALLEL_COMMIT ||
+	if (!n->conf.parallel_commit ||
+	    !cl_has_level(n->catalog.snap, CL_FEATURE_PARALLEL_COMMIT) ||
 	    c->o.p.group->split_until_us ||
 	    n->lock_memory > n->conf.lock_memory)
 		return false;

@@ -61,19 +61,11 @@ st_blockers_add(struct st_blockers *b, const struct st_lock_owner *by)
 	st_blockers_add_as(b, by, CL_WAIT_LOCK, 0);
 }
 
-static bool
-has_level(const struct st_node *n, uint32_t level)
-{
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	return c && c->level >= level;
-}
-
 uint64_t
 st_table_request(const struct st_node *n, uint32_t oid, unsigned mode)
 {
 	return mode >= CL_SHARE && mode <= CL_ACCESS_EXCLUSIVE &&
-		       has_level(n, CL_FEATURE_WAIT_GRAPH)
+		       cl_has_level(n->catalog.snap, CL_FEATURE_WAIT_GRAPH)
 		   ? cl_table_request(oid, mode)
 		   : 0;
 }
@@ -107,7 +99,7 @@ st_waits_serve(struct st_node *n, struct arena *a, const struct cl_waits_get *m,
 	memcpy(of.session, m->session.p, sizeof of.session);
 	local_blockers(n, &of, &blockers);
 	/* Below that level no search can ask for the manager's queues. */
-	if (!has_level(n, CL_FEATURE_TRANSACTION_WAITS)) {
+	if (!cl_has_level(n->catalog.snap, CL_FEATURE_TRANSACTION_WAITS)) {
 		blockers.with_turns = true;
 		st_lockmgr_blockers(n, &of, &blockers);
 	}
@@ -119,7 +111,8 @@ st_waits_serve(struct st_node *n, struct arena *a, const struct cl_waits_get *m,
 	out->session = arena_str(a, str_of(by.session, sizeof by.session));
 	out->age = by.age;
 	out->of_transaction =
-	    !by.of_session && has_level(n, CL_FEATURE_TRANSACTION_WAITS);
+	    !by.of_session &&
+	    cl_has_level(n->catalog.snap, CL_FEATURE_TRANSACTION_WAITS);
 	out->request = blockers.request;
 	out->behind = blockers.behind[i];
 }
@@ -241,7 +234,7 @@ ask_once(const struct inquiry *q)
 
 	if (s->asks++ >= ASKS_MAX)
 		return NULL;
-	if (has_level(s->node, CL_FEATURE_TRANSACTION_WAITS))
+	if (cl_has_level(s->node->catalog.snap, CL_FEATURE_TRANSACTION_WAITS))
 		m.transaction = q->out->with_turns  ? WITH_TURNS
 				: q->of->of_session ? 0
 						    : q->of->age;

@@ -72,9 +72,7 @@ later(cl_stamp x, cl_stamp y)
 static bool
 has_level(const struct st_node *n)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	return c && c->level >= CL_FEATURE_KEY_LEASES;
+	return cl_has_level(n->catalog.snap, CL_FEATURE_KEY_LEASES);
 }
 
 /* ---- granting ---- */

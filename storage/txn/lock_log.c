@@ -300,9 +300,7 @@ st_lock_log_load(struct st_lock_log *l)
 bool
 st_lock_log_is_writable(const struct st_lock_log *l)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(l->node->catalog.snap);
-
-	return c && c->level >= CL_FEATURE_LOCK_RECOVERY &&
+	return cl_has_level(l->node->catalog.snap, CL_FEATURE_LOCK_RECOVERY) &&
 	       engine_room(l->node->engine) != ENGINE_ROOM_NONE;
 }
 

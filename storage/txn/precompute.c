@@ -150,8 +150,7 @@ ask_followers(struct task *t)
 	struct st_group *g = t->group;
 
 	t->asked = true;
-	if (cl_catalog_cluster(g->node->catalog.snap)->level <
-		CL_FEATURE_PRECOMPUTE ||
+	if (!cl_has_level(g->node->catalog.snap, CL_FEATURE_PRECOMPUTE) ||
 	    t->m.n_parts > CL_WRITES_MAX ||
 	    cl_msg_size(CL_MSG_PRECOMPUTE, &t->m) > CL_BODY_MAX ||
 	    mutate("followers_not_asked"))

@@ -241,10 +241,9 @@ st_rowlocks_forget(struct st_node *n)
 void
 st_holders_evict(struct st_node *n, const struct st_blockers *blockers)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
 	uint64_t now = world_watch_us(n->world);
 
-	if (!c || c->level < CL_FEATURE_LOCK_RECOVERY ||
+	if (!cl_has_level(n->catalog.snap, CL_FEATURE_LOCK_RECOVERY) ||
 	    mutate("silent_holder_stays"))
 		return;
 	for (uint32_t i = 0; i < blockers->n; i++) {
@@ -966,12 +965,10 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	if (!m->n_points)
 		out->heirs = st_lock_heirs(n, m->age);
 	if (m->n_points && !m->wait_us &&
-	    cl_catalog_cluster(n->catalog.snap)->level >=
-		CL_FEATURE_IMPLIED_LOCKS)
+	    cl_has_level(n->catalog.snap, CL_FEATURE_IMPLIED_LOCKS))
 		out->snapshot = lock_horizon(n, m);
 	if (h->was_barred && m->n_points &&
-	    cl_catalog_cluster(n->catalog.snap)->level >=
-		CL_FEATURE_CATALOG_FRESHNESS) {
+	    cl_has_level(n->catalog.snap, CL_FEATURE_CATALOG_FRESHNESS)) {
 		out->unsettled = CL_ROWS_AFTER_BARRIER;
 		h->was_barred = false;
 	}

@@ -40,9 +40,7 @@ st_tenure_of(struct st_group *g)
 bool
 st_locks_travel(const struct st_node *n)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	return c && c->level >= CL_FEATURE_LOCK_TRANSFER;
+	return cl_has_level(n->catalog.snap, CL_FEATURE_LOCK_TRANSFER);
 }
 
 uint64_t

@@ -155,8 +155,7 @@ forget_unstorable(struct gw_roles *x, struct cl_role *r)
 {
 	bool bootstrap = r->id == CL_ROLE_POSTGRES;
 
-	if (cl_catalog_cluster(x->ch->catalog)->level >=
-		CL_FEATURE_PRIVILEGES ||
+	if (cl_has_level(x->ch->catalog, CL_FEATURE_PRIVILEGES) ||
 	    !(r->noinherit || (bootstrap && (r->replication || r->bypassrls))))
 		return;
 	gw_roles_notice(x, ERR_WARNING,

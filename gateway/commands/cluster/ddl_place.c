@@ -99,7 +99,7 @@ static bool
 has_present_layout(const struct cl_catalog *c, const struct cl_placement *p)
 {
 	return p->ranged || !p->n_slots ||
-	       cl_catalog_cluster(c)->level < CL_FEATURE_RANGED_PLACEMENTS;
+	       !cl_has_level(c, CL_FEATURE_RANGED_PLACEMENTS);
 }
 
 /* Tables with equal placement share groups. The first one hands out the

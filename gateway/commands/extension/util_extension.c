@@ -150,7 +150,7 @@ add_extension(struct gw_change *ch, const struct ex_extension *x,
 	TRY(cl_ddl_need(ch->ddl, x->level ? x->level : CL_LEVEL_9));
 	TRY(sql_extension_fits(
 	    ch->arena, ch->catalog, str_c(x->name), def.schema));
-	if (cl_catalog_cluster(ch->catalog)->level < CL_FEATURE_OBJECT_DETAILS)
+	if (!cl_has_level(ch->catalog, CL_FEATURE_OBJECT_DETAILS))
 		o.u.extension.owner = 0;
 	o.u.extension.name = str_c(x->name);
 	o.u.extension.acls =

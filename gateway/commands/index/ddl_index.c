@@ -175,14 +175,12 @@ void
 gw_index_define_terms(
     struct gw_change *ch, const struct cl_table *t, struct cl_index *x)
 {
-	if (cl_catalog_cluster(ch->catalog)->level >=
-	    CL_FEATURE_INVERTED_INDEXES)
+	if (cl_has_level(ch->catalog, CL_FEATURE_INVERTED_INDEXES))
 		ex_inverted_define(ch->arena, t, x);
 	ex_gist_define(ch->arena, t, cl_catalog_cluster(ch->catalog)->level, x);
 	if (ex_index_is_stored(x))
 		define_locales(ch, t, x);
-	if (cl_catalog_cluster(ch->catalog)->level >=
-		CL_FEATURE_INDEX_LIBRARIES &&
+	if (cl_has_level(ch->catalog, CL_FEATURE_INDEX_LIBRARIES) &&
 	    ex_index_is_stored(x))
 		ex_index_set_libraries(ch->arena, x);
 }

@@ -25,8 +25,7 @@ gw_index_clauses(struct gw_change *ch, const struct cl_table *t,
 	x->covering = ex_index_may_cover(ch->catalog, t, x);
 	/* Earlier feature levels accept the parameters and cannot store them.
 	 */
-	if (cl_catalog_cluster(ch->catalog)->level >=
-	    CL_FEATURE_OPTIONAL_FIELDS)
+	if (cl_has_level(ch->catalog, CL_FEATURE_OPTIONAL_FIELDS))
 		x->options = clauses->options;
 	return NULL;
 }

@@ -121,11 +121,9 @@ gw_util_index(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_check_method(p->arena, ci->method, "INDEX"));
 	TRY(gw_register_index_columns(p, ci, &t));
 	TRY(gw_index_bind(p, t, ci, &index, &parts));
-	if (cl_catalog_cluster(p->env.catalog)->level <
-	    CL_FEATURE_OPTIONAL_FIELDS)
+	if (!cl_has_level(p->env.catalog, CL_FEATURE_OPTIONAL_FIELDS))
 		drop_unstorable(p->arena, &index);
-	if (cl_catalog_cluster(p->env.catalog)->level >=
-	    CL_FEATURE_INVERTED_INDEXES)
+	if (cl_has_level(p->env.catalog, CL_FEATURE_INVERTED_INDEXES))
 		ex_inverted_define(p->arena, t, &index);
 	ex_gist_define(
 	    p->arena, t, cl_catalog_cluster(p->env.catalog)->level, &index);

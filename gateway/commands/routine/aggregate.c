@@ -396,7 +396,7 @@ read_sort_operator(struct definition *d, const struct method *m)
 		    "operator does not exist: %s.%s", name->schema, name->name);
 	type = sql_type_declared(c, d->f.args[0].type).type;
 	TRY(ex_find_op(d->arena, str_c(name->name), type, type, &op));
-	if (cl_catalog_cluster(c)->level >= CL_FEATURE_OBJECT_DETAILS)
+	if (cl_has_level(c, CL_FEATURE_OBJECT_DETAILS))
 		put_number(d, m, "sortop", EX_OPERATOR_BASE + op->id);
 	return NULL;
 }

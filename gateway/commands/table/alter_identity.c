@@ -36,9 +36,8 @@ gw_edit_add_sequence(
 	q->id = o.id = cl_ddl_ids_in(e->ch->ddl, t->schema, 1);
 	q->schema = t->schema;
 	q->owner = t->owner;
-	q->unlogged =
-	    t->unlogged && cl_catalog_cluster(e->ch->catalog)->level >=
-			       CL_FEATURE_OBJECT_DETAILS;
+	q->unlogged = t->unlogged &&
+		      cl_has_level(e->ch->catalog, CL_FEATURE_OBJECT_DETAILS);
 	q->table = t->id;
 	q->column = c->id;
 	c->default_sql = str_c(sql_default_sequence(e->a, o.id));

@@ -371,7 +371,7 @@ set_unlogged(struct gw_edit *e, bool unlogged)
 	if (e->table->unlogged == unlogged)
 		return;
 	e->table->unlogged = unlogged;
-	if (cl_catalog_cluster(c)->level < CL_FEATURE_OBJECT_DETAILS)
+	if (!cl_has_level(c, CL_FEATURE_OBJECT_DETAILS))
 		return;
 	for (size_t at = 0;
 	     (o = cl_linked(c, CL_LINK_SEQUENCES, e->table->id, &at));) {

@@ -93,8 +93,8 @@ table_sequences(struct gw_change *ch, const struct gw_table_def *def,
 		o.u.sequence.schema = t->schema;
 		o.u.sequence.owner = t->owner;
 		o.u.sequence.unlogged =
-		    t->unlogged && cl_catalog_cluster(ch->catalog)->level >=
-				       CL_FEATURE_OBJECT_DETAILS;
+		    t->unlogged &&
+		    cl_has_level(ch->catalog, CL_FEATURE_OBJECT_DETAILS);
 		o.u.sequence.table = t->id;
 		o.u.sequence.column = col->id;
 		if (!s->def.name.len)

@@ -344,8 +344,7 @@ bind_keys(struct arena *a, const struct sql_env *env, const struct cl_table *t,
 	TRY(sql_bind_index(a, sql_stored_env(a, env, &names_used), t,
 	    &statement, &bound, &names));
 	if (sql_index_is_computed(&bound) &&
-	    cl_catalog_cluster(env->catalog)->level <
-		CL_FEATURE_COMPUTED_INDEXES)
+	    !cl_has_level(env->catalog, CL_FEATURE_COMPUTED_INDEXES))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "this stored function is not supported in an index before "
 		    "the upgrade is finalized");

@@ -51,8 +51,7 @@ unsupported(struct gw_alter_run *x, const char *what, int position)
 static bool
 has_query_level(const struct gw_alter_run *x)
 {
-	return cl_catalog_cluster(x->p->env.catalog)->level >=
-	       CL_FEATURE_OPTIONAL_FIELDS;
+	return cl_has_level(x->p->env.catalog, CL_FEATURE_OPTIONAL_FIELDS);
 }
 
 static bool

@@ -981,8 +981,7 @@ read_option(struct making *m, const struct sql_option *o)
 static struct err *
 keep_storage(struct making *m)
 {
-	if (cl_catalog_cluster(m->p->env.catalog)->level <
-	    CL_FEATURE_OPTIONAL_FIELDS)
+	if (!cl_has_level(m->p->env.catalog, CL_FEATURE_OPTIONAL_FIELDS))
 		return NULL;
 	m->t->unlogged = m->ct->unlogged;
 	return gw_storage_parameters(m->a, &m->ct->options, &m->t->options);

@@ -197,8 +197,7 @@ find_subtype_diff(
 	uint32_t returns;
 	bool immutable;
 
-	if (!o || cl_catalog_cluster(p->env.catalog)->level <
-		      CL_FEATURE_OBJECT_DETAILS)
+	if (!o || !cl_has_level(p->env.catalog, CL_FEATURE_OBJECT_DETAILS))
 		return NULL;
 	TRY(sql_option_text(a, o, &text));
 	dot = strrchr(text, '.');

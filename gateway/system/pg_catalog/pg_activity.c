@@ -176,8 +176,7 @@ fill_ssl(struct gw_fill *f)
 		/* A session that is missing has ended, unless its gateway is
 		 * too old for TLS. */
 		if (!may_see(f, &all.items[i]) ||
-		    (!x && cl_catalog_cluster(f->catalog)->level >=
-			       CL_FEATURE_PRIVILEGES))
+		    (!x && cl_has_level(f->catalog, CL_FEATURE_PRIVILEGES)))
 			continue;
 		gw_set_int(f, "pid", *pid);
 		gw_set_bool(f, "ssl", x && x->version.len);

@@ -29,7 +29,7 @@ gw_survey(struct gw_worker *w, struct arena *a, const struct cl_catalog *c,
 	struct gw_pages what = {
 	    CL_MSG_HEALTH_GET, CL_MSG_HEALTH, &get, sizeof get, take_health, s};
 
-	if (cl_catalog_cluster(c)->level < CL_FEATURE_SELF_REPAIR)
+	if (!cl_has_level(c, CL_FEATURE_SELF_REPAIR))
 		what = (struct gw_pages){
 		    CL_MSG_PING, CL_MSG_PONG, &ping, sizeof ping, take_pong, s};
 	gw_pages_ask(w, a, deadline_us, &what);

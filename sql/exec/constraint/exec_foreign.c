@@ -331,17 +331,15 @@ static enum need
 need_of(const struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
     const struct sql_edit *e)
 {
-	const struct cl_cluster *cluster;
-
 	if (!e->old || !refers_alike(k, e->old, e->next))
 		return NEEDS_LOCKED_PARENT;
 	if (str_eq(e->key, e->next_key))
 		return e->rewrites && checks_rewrites(x, a)
 			   ? NEEDS_LOCKED_PARENT
 			   : NEEDS_NOTHING;
-	cluster = cl_catalog_cluster(x->env->catalog);
-	return e->rewrites || k->equality || k->loose || !cluster ||
-		       cluster->level < CL_FEATURE_KEPT_PARENTS ||
+	return e->rewrites || k->equality || k->loose ||
+		       !cl_has_level(
+			   x->env->catalog, CL_FEATURE_KEPT_PARENTS) ||
 		       sql_written_for(a, x->env, SQL_RELEASE_11)
 		   ? NEEDS_LOCKED_PARENT
 		   : NEEDS_KEPT_PARENT;

@@ -246,8 +246,7 @@ static struct err *
 pass_lasting_keys(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct edit_list *met)
 {
-	const struct cl_cluster *cluster = cl_catalog_cluster(x->env->catalog);
-	bool can_await = cluster && cluster->level >= CL_FEATURE_ROW_HOLDERS;
+	bool can_await = cl_has_level(x->env->catalog, CL_FEATURE_ROW_HOLDERS);
 	struct edit_list by_entry = empty_list(a, met->n, NULL);
 	struct sql_edit *before;
 	uint32_t n = met->n;

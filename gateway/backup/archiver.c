@@ -313,8 +313,7 @@ open_archive(struct gw_archiver *ar, struct arena *a)
 	    sizeof ar->cluster);
 	if (filestore_is_remote(filestore_path(ar->store)) ||
 	    filestore_is_encrypted(ar->store))
-		TRY(gw_need_level(ar->worker, a, CL_FEATURE_BACKUP_SERVICES,
-		    "an encrypted or remote archive"));
+		TRY(gw_need(ar->worker, a, GW_NEED_REMOTE_ARCHIVE));
 	TRY(gw_job_offload(ar->job, a, open_files, ar));
 	notice_progress(ar);
 	if (needs_claim(ar))

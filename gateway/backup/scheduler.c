@@ -316,8 +316,7 @@ run_pass(struct gw_scheduler *sc, struct arena *a)
 	struct err *unchecked = NULL;
 
 	TRY(gw_snapshots_check(sc->worker, a, "a backup schedule"));
-	TRY(gw_need_level(
-	    sc->worker, a, CL_FEATURE_BACKUP_SERVICES, "a backup schedule"));
+	TRY(gw_need(sc->worker, a, GW_NEED_BACKUP_SCHEDULE));
 	status->schedule = str_c(sc->conf.schedule);
 	read_clock(sc);
 	*s = (struct cl_backup_set){.store = sc->conf.store,

@@ -195,8 +195,7 @@ read_level(struct gw_portal *p, struct str given, const struct cl_locale *from,
 		    "Use template0 as template.");
 	return *level < CL_FEATURE_LIBC_ORDER
 		   ? NULL
-		   : gw_need_level(p->stmt.worker, p->arena,
-			 CL_FEATURE_LIBC_ORDER, "the built-in order");
+		   : gw_need(p->stmt.worker, p->arena, GW_NEED_BUILTIN_ORDER);
 }
 
 struct err *
@@ -237,8 +236,7 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 		*out = (struct cl_locale){0};
 		return NULL;
 	}
-	return gw_need_level(p->stmt.worker, a, CL_FEATURE_LOCALES,
-	    "a database with another locale than C");
+	return gw_need(p->stmt.worker, a, GW_NEED_LOCALE);
 }
 
 static void

@@ -100,8 +100,7 @@ gw_util_update_databases(struct gw_session *s, struct gw_portal *p)
 	if (gw_txn_info(s).atomic)
 		return ERR(p->arena, ERRCODE_ACTIVE_SQL_TRANSACTION,
 		    "UPDATE of pg_database cannot run inside BEGIN ATOMIC");
-	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_PRIVILEGES,
-	    "UPDATE of pg_database"));
+	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_DATABASE_UPDATE));
 	TRY(run_query(p, u.rows));
 	TRY(gw_txn_schema_begin(s, p));
 	TRY(gw_change_run(&p->stmt, p->arena, decide_update, &u));

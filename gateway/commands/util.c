@@ -202,9 +202,7 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 	if (handlers[kind].writes &&
 	    !gw_has_level(&p->stmt, CL_FEATURE_GRAMMAR_17) &&
 	    sql_has_newer_syntax(p->st->stmt))
-		return gw_need_level(p->stmt.worker, p->arena,
-		    CL_FEATURE_GRAMMAR_17,
-		    "a definition in the syntax of PostgreSQL 17");
+		return gw_need(p->stmt.worker, p->arena, GW_NEED_GRAMMAR_17);
 	TRY(gw_log_inner_body(p));
 	TRY(gw_restricted_check(p));
 	TRY(gw_deferred_allow(s, p));

@@ -204,7 +204,6 @@ gw_util_comment(struct gw_session *s, struct gw_portal *p)
 	}
 	TRY(e);
 	if (t.part == GW_TARGET_TYPE || t.object->kind == CL_TRIGGER)
-		TRY(gw_need_level(p->stmt.worker, p->arena,
-		    CL_FEATURE_OBJECT_DETAILS, "a comment on this object"));
+		TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_COMMENT));
 	return gw_ddl_comment(&p->stmt, p->arena, &t, str_c(c->text));
 }

@@ -29,7 +29,7 @@ gw_snapshots_check(const struct gw_worker *w, struct arena *a, const char *what)
 		return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 				    "%s is not supported on a witness", what),
 		    "Use a gateway of the cluster's voting nodes.");
-	return gw_need_level(w, a, CL_FEATURE_SNAPSHOTS, what);
+	return gw_need_for(w, a, GW_NEED_SNAPSHOT, what);
 }
 
 static void

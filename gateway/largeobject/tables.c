@@ -162,8 +162,7 @@ gw_lo_need_table(struct gw_session *s, struct arena *a, const char *name)
 
 	if (cached(s, name))
 		return NULL;
-	TRY(gw_need_level(
-	    own.worker, a, CL_FEATURE_LARGE_OBJECTS, "a large object"));
+	TRY(gw_need(own.worker, a, GW_NEED_LARGE_OBJECT));
 	own.pending = NULL;
 	own.view = NULL;
 	own.temp = NULL;

@@ -93,8 +93,7 @@ gw_pl_invoke(struct gw_session *s, struct arena *a, struct pl_instance *in,
 	if (!gw_session_stmt(s))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "PL/pgSQL is not supported in this statement");
-	TRY(gw_need_level(
-	    gw_session_worker(s), a, CL_FEATURE_TEMP_ROUTINES, "PL/pgSQL"));
+	TRY(gw_need(gw_session_worker(s), a, GW_NEED_PLPGSQL));
 	gw_pl_frame_init(&f, s, in, call);
 	f.scratch = arena_new(in->arena, "PL/pgSQL statement");
 	f.result_arena = a;

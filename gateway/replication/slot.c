@@ -341,8 +341,7 @@ check_session(struct gw_session *s, struct arena *a)
 	TRY(gw_slot_check_role(a, gw_catalog_now(w->catalog),
 	    gw_session_info(s).role, "use replication slots"));
 	TRY(gw_snapshots_check(w, a, "logical replication"));
-	return gw_need_level(
-	    w, a, CL_FEATURE_LOGICAL_REPLICATION, "logical replication");
+	return gw_need(w, a, GW_NEED_REPLICATION);
 }
 
 static struct err *

@@ -62,8 +62,7 @@ gw_sharding_set(
 		return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "sharding = 'range' is not supported for %s",
 		    never_ordered(t));
-	return gw_need_level(ch->stmt->worker, ch->arena,
-	    CL_FEATURE_ORDERED_SHARDS, "sharding = 'range'");
+	return gw_need(ch->stmt->worker, ch->arena, GW_NEED_RANGE_SHARDING);
 }
 
 enum gw_sharding

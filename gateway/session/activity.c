@@ -546,8 +546,7 @@ ask(struct gw_session *s, struct arena *a, struct gw_letter *letter,
 	struct gw_relay *relay = s->w->services->relay;
 
 	ASSERT(s->stmt);
-	TRY(gw_need_level(
-	    s->w, a, CL_FEATURE_RELAY, "access to other sessions"));
+	TRY(gw_need(s->w, a, GW_NEED_OTHER_SESSIONS));
 	letter->deadline_us = s->stmt->deadline_us;
 	*out = gw_relay_send(relay, a, letter);
 	return *out ? NULL : gw_relay_unreached(s->stmt, a);

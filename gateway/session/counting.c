@@ -300,8 +300,7 @@ gw_counting_reset(struct gw_session *s, struct arena *a, uint32_t oid)
 	struct map *tallies =
 	    oid ? map_new(a) : gw_tallies_of(a, s->stmt->catalog, s->database);
 
-	TRY(gw_need_level(
-	    s->w, a, CL_FEATURE_COUNTERS, "resetting statistics"));
+	TRY(gw_need(s->w, a, GW_NEED_STATS_RESET));
 	TRY(flush_all(s, a));
 	TRY(note_reset(s, a));
 	gw_counting_forget(s);

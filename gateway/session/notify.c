@@ -190,7 +190,7 @@ available(struct gw_session *s, struct arena *a, const char *verb)
 	if (gw_settings_derived(s->settings)->standby)
 		return ERR(a, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 		    "cannot execute %s during recovery", verb);
-	return gw_need_level(s->w, a, CL_FEATURE_RELAY, verb);
+	return gw_need_for(s->w, a, GW_NEED_NOTIFY, verb);
 }
 
 static struct err *

@@ -30,7 +30,7 @@ gw_session_locks_begin(struct gw_session *s, struct arena *a, const char *what)
 	if (gw_settings_derived(s->settings)->standby)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s is not supported on a witness", what);
-	TRY(gw_need_level(s->w, a, CL_FEATURE_OBJECT_LOCKS, what));
+	TRY(gw_need_for(s->w, a, GW_NEED_OBJECT_LOCK, what));
 	gw_objects_on_loss(gw_objects_of(s->stmt), terminate, s);
 	return NULL;
 }

@@ -210,8 +210,7 @@ gw_history_read(struct gw_stmt *s, struct arena *a, struct cl_minutes *out)
 	bool answered = false;
 	uint32_t n;
 
-	TRY(gw_need_level(s->worker, a, CL_FEATURE_METRICS_HISTORY,
-	    "skaidb.metrics_history"));
+	TRY(gw_need(s->worker, a, GW_NEED_METRICS_HISTORY));
 	asked = gw_facts_ask(s->worker, a, &q, &n);
 	for (uint32_t i = 0; i < n; i++)
 		if (gw_facts_answered(&asked[i], &q)) {

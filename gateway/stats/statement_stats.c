@@ -269,8 +269,7 @@ ask(struct gw_session *s, struct arena *a, struct gw_letter letter,
 	struct gw_relay *relay = gw_session_worker(s)->services->relay;
 
 	ASSERT(gw_session_stmt(s));
-	TRY(gw_need_level(
-	    gw_session_worker(s), a, CL_FEATURE_RELAY, "pg_stat_statements"));
+	TRY(gw_need(gw_session_worker(s), a, GW_NEED_STATEMENT_STATS));
 	letter.deadline_us = gw_session_stmt(s)->deadline_us;
 	*out = gw_relay_send(relay, a, &letter);
 	if (!*out)

@@ -208,3 +208,20 @@ gw_need_level(const struct gw_worker *w, struct arena *a, uint32_t level,
 	    "Upgrade all nodes, then use ALTER CLUSTER SET FEATURE LEVEL %d.",
 	    CL_FEATURE_LEVEL);
 }
+
+static const struct {
+	uint32_t level;
+	const char *subject;
+} refusals[] = {
+#define REFUSAL(name, feature, subject) {CL_FEATURE_##feature, subject},
+#include "gateway/worker/refusals.def"
+#undef REFUSAL
+};
+
+struct err *
+gw_need_for(const struct gw_worker *w, struct arena *a, enum gw_refusal r,
+    const char *what)
+{
+	return gw_need_level(
+	    w, a, refusals[r].level, what ? what : refusals[r].subject);
+}

@@ -170,11 +170,21 @@ void gw_stmt_progress(struct gw_stmt *s);
 
 /* Whether the newest known catalog has at least that feature level. */
 bool gw_has_level(const struct gw_stmt *s, uint32_t level);
-/* Fails with 55000 unless it has; `what` names the feature. */
-struct err *gw_need_level(const struct gw_worker *w, struct arena *a,
-    uint32_t level, const char *what);
 /* The level itself; 0 before the first catalog arrives. */
 uint32_t gw_level(const struct gw_worker *w);
+
+enum gw_refusal {
+#define REFUSAL(name, feature, subject) GW_NEED_##name,
+#include "gateway/worker/refusals.def"
+#undef REFUSAL
+};
+/* Fails with 55000 below the row's level. `what` replaces its subject. */
+struct err *gw_need_for(const struct gw_worker *w, struct arena *a,
+    enum gw_refusal r, const char *what);
+#define gw_need(w, a, r) gw_need_for(w, a, r, NULL)
+/* Likewise for a level that comes from data, such as that of a backup. */
+struct err *gw_need_level(const struct gw_worker *w, struct arena *a,
+    uint32_t level, const char *what);
 
 /* Below CL_FEATURE_TRANSACTIONAL_DDL, DDL in a block takes effect at once. This
  * first commits what the block has written. After an error the statement has

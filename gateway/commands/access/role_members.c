@@ -323,8 +323,7 @@ gw_roles_add_members(struct gw_roles *x, uint32_t id,
 		    "role \"%.*s\" cannot have explicit members",
 		    STR_FMT(role->name));
 	if (cl_is_role_of_17(id))
-		TRY(gw_need_level(x->p->stmt.worker, x->arena,
-		    CL_FEATURE_POSTGRES_17, "a member of this role"));
+		TRY(gw_need(x->p->stmt.worker, x->arena, GW_NEED_ROLE_OF_17));
 	if (!x->rules_17 && how.grantor != x->actor && !x->superuser)
 		return gw_roles_denied(x, "must be superuser to set grantor");
 	for (uint32_t i = 0; i < members->n; i++) {

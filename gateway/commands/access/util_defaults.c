@@ -105,8 +105,7 @@ set_overridable(
     struct gw_portal *p, struct gw_defaults_key key, const char *value)
 {
 	TRY(check_database_wide(p, key, EX_OVERRIDABLE_NAMES));
-	TRY(gw_need_level(p->stmt.worker, p->arena,
-	    CL_FEATURE_OVERRIDABLE_NAMES, EX_OVERRIDABLE_NAMES));
+	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_OVERRIDABLE_NAMES));
 	if (!str_eq(ex_overridable_names(p->env.catalog, key.database),
 		str_c(value ? value : "")))
 		warn_of_stored_results(p, key.database);
@@ -124,8 +123,7 @@ set_version(struct gw_portal *p, struct gw_defaults_key key, const char *value)
 			"invalid value for parameter \"%s\": \"%s\"",
 			GW_VERSION_SETTING, value),
 		    "Available values: 15, 17.");
-	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_POSTGRES_17,
-	    GW_VERSION_SETTING));
+	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_VERSION_SETTING));
 	return gw_ddl_set_default(
 	    &p->stmt, p->arena, key, GW_VERSION_SETTING, value);
 }

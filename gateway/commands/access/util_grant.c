@@ -172,8 +172,7 @@ read_privileges(struct command *c)
 		c->grant.privileges |= one;
 	}
 	return c->grant.privileges & CL_MAINTAIN
-		   ? gw_need_level(c->p->stmt.worker, c->a,
-			 CL_FEATURE_POSTGRES_17, "the privilege MAINTAIN")
+		   ? gw_need(c->p->stmt.worker, c->a, GW_NEED_MAINTAIN)
 		   : NULL;
 }
 
@@ -304,8 +303,7 @@ add_routine(struct command *c, const struct sql_signature *sig)
 	if (is_plain_grant(c) && !o->u.extension.acls.len &&
 	    !may_grant_member(c, o, member))
 		return NULL;
-	TRY(gw_need_level(c->p->stmt.worker, c->a, CL_FEATURE_EXTENSION_ACLS,
-	    "changing privileges on the function of an extension"));
+	TRY(gw_need(c->p->stmt.worker, c->a, GW_NEED_EXTENSION_ACL));
 	add_member(c, o, member);
 	return NULL;
 }

@@ -368,8 +368,7 @@ gw_util_system(struct gw_session *s, struct gw_portal *p)
 			      : ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 				    "permission denied to perform ALTER SYSTEM "
 				    "RESET ALL");
-	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_STORED_SETTINGS,
-	    "ALTER SYSTEM"));
+	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_ALTER_SYSTEM));
 	if (set->kind == SQL_SET_VALUE)
 		TRY(value_text(p->arena, set, &x.value));
 	if (x.value && strchr(x.value, '\n'))

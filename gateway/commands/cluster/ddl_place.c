@@ -72,8 +72,7 @@ placement_wanted(struct gw_change *ch, const struct gw_placing *how,
 	gw_placing_store(how, out);
 	if (!how->zones.len && !how->leader_zone.len)
 		return NULL;
-	TRY(gw_need_level(ch->stmt->worker, ch->arena, CL_FEATURE_ZONES,
-	    "placement by zone"));
+	TRY(gw_need(ch->stmt->worker, ch->arena, GW_NEED_ZONES));
 	cl_ddl_require(ch->ddl, CL_CLUSTER, 0); /* the zones keep their nodes */
 	return gw_placing_check_zones(ch->arena, ch->catalog, how);
 }

@@ -174,8 +174,7 @@ gw_declare_lost(struct gw_portal *p, const struct sql_alter_cluster *tree)
 {
 	struct declaration x = {.tree = tree};
 
-	TRY(gw_need_level(
-	    p->stmt.worker, p->arena, CL_FEATURE_LOST_GROUPS, "DECLARE LOST"));
+	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_DECLARE_LOST));
 	TRY(gw_change_run(&p->stmt, p->arena, decide, &x));
 	for (uint32_t i = 0; i < x.n; i++)
 		gw_session_notice(p->session, x.reports[i]);

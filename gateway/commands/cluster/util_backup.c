@@ -48,13 +48,11 @@ choose_scope(struct gw_portal *p, struct gw_base_target *to)
 	const struct cl_object *o;
 
 	to->parent = tree->parent;
-	if (tree->database || tree->parent)
-		TRY(gw_need_level(p->stmt.worker, p->arena,
-		    CL_FEATURE_BACKUP_PIECES,
-		    tree->parent ? "an incremental backup"
-				 : "BACKUP DATABASE"));
+	if (tree->parent)
+		TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_INCREMENTAL));
 	if (!tree->database)
 		return NULL;
+	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_BACKUP_DATABASE));
 	o = cl_find_name(p->env.catalog, CL_DATABASE, 0, str_c(tree->database));
 	if (!o)
 		return ERR(p->arena, cl_kinds[CL_DATABASE].undefined,
@@ -83,9 +81,8 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 	arena_adopt(p->arena, d.arena);
 	if (!d.e &&
 	    (filestore_is_remote(d.path) || filestore_is_encrypted(d.store)))
-		d.e = gw_need_level(gw_session_worker(s), d.arena,
-		    CL_FEATURE_BACKUP_SERVICES,
-		    "a backup to S3 or with encryption");
+		d.e = gw_need(
+		    gw_session_worker(s), d.arena, GW_NEED_REMOTE_BACKUP);
 	if (d.e) {
 		/* The credentials in an invalid address may have blanks. */
 		if (filestore_is_remote(d.path) && strchr(d.path, '@'))

@@ -244,8 +244,7 @@ create(struct gw_portal *p, const struct sql_define *d)
 	TRY(given[FROM] ? copy(p, given[FROM], c)
 			: read_definition(p, given, c));
 	if (c->builtin || given[RULES])
-		TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_LOCALES,
-		    "a collation with rules or the provider builtin"));
+		TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_COLLATION));
 	TRY(sql_collation_version(
 	    p->arena, sql_locale(&p->env), c, &c->version));
 	if (given[RULES])

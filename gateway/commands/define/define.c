@@ -235,8 +235,8 @@ gw_util_define(struct gw_session *s, struct gw_portal *p)
 	ASSERT(k);
 	switch (d->action) {
 	case SQL_DEFINE_CREATE:
-		TRY(gw_need_level(gw_session_worker(s), p->arena,
-		    CL_FEATURE_DEFINED_OBJECTS, d->tag));
+		TRY(gw_need_for(gw_session_worker(s), p->arena,
+		    GW_NEED_DEFINED_OBJECT, d->tag));
 		return k->create(p, d);
 	case SQL_DEFINE_ALTER:
 		return k->alter(p, d);

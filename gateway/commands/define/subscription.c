@@ -39,8 +39,7 @@ read_clauses(struct command *c)
 		    CL_FEATURE_RUN_AS_OWNER);
 	}
 	return c->wanted.only_local
-		   ? gw_need_level(p->stmt.worker, p->arena,
-			 CL_FEATURE_ORIGIN_FILTER, "origin = none")
+		   ? gw_need(p->stmt.worker, p->arena, GW_NEED_ORIGIN_NONE)
 		   : NULL;
 }
 

@@ -205,8 +205,7 @@ gw_exclusion_allowed(
 		    "exclusion constraints are not supported on open tables");
 	if (!t->partitioning.strategy)
 		return NULL;
-	return gw_need_level(s->worker, a, CL_FEATURE_PARTITIONED_EXCLUSION,
-	    "an exclusion constraint on a partitioned table");
+	return gw_need(s->worker, a, GW_NEED_PARTITIONED_EXCLUSION);
 }
 
 static struct err *

@@ -55,8 +55,7 @@ gw_inherit_hold(
 	const struct cl_table *t = *parent;
 	struct arena *a = p->arena;
 
-	TRY(gw_need_level(
-	    p->stmt.worker, a, CL_FEATURE_INHERITANCE, "table inheritance"));
+	TRY(gw_need(p->stmt.worker, a, GW_NEED_INHERITANCE));
 	TRY(gw_must_own(&p->stmt, a, t->owner, "table", t->name));
 	TRY(check_ordinary(a, t));
 	if (cl_id_is_temp(t->id) && !temporary_child)

@@ -283,8 +283,7 @@ gw_restore_lost(struct gw_restore *r, const struct sql_restore *tree)
 	struct gw_portal *p = r->portal;
 	struct repair x = {.restore = r, .portal = p};
 
-	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_LOST_GROUPS,
-	    "RESTORE LOST SHARDS"));
+	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_RESTORE_LOST));
 	(void)gw_catalog_confirm(p->stmt.worker->catalog, p->stmt.deadline_us);
 	TRY(await_handovers(p));
 	x.catalog = follow_catalog(p);

@@ -414,8 +414,7 @@ gw_util_restore(struct gw_session *s, struct gw_portal *p)
 	if (!gw_session_info(s).superuser)
 		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 		    "must be superuser to restore from a backup");
-	TRY(gw_need_level(
-	    p->stmt.worker, p->arena, CL_FEATURE_ONLINE_RESTORE, "RESTORE"));
+	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_RESTORE));
 	TRY(find_target(&r, tree));
 	p->spent = true; /* a newer catalog adds nothing to the backup */
 	r.task = gw_task_begin(&p->stmt, p->arena, CL_TASK_RESTORE);

@@ -338,8 +338,7 @@ gw_create_from_template(struct gw_portal *p, struct cl_database *db,
 	TRY(find_template(
 	    p, r.source ? r.source : p->env.catalog, name, &r.root));
 	if (r.root) {
-		TRY(gw_need_level(p->stmt.worker, p->arena,
-		    CL_FEATURE_TEMPLATES, "copying a database"));
+		TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_TEMPLATE));
 		if (cl_find_name(r.source, CL_DATABASE, 0, db->name))
 			return ERR(p->arena, ERRCODE_DUPLICATE_DATABASE,
 			    "database \"%.*s\" already exists",

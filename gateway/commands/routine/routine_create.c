@@ -301,8 +301,7 @@ gw_util_create_routine(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_creation_schema(p, &sig->name, false, &f.schema));
 	TRY(read_language(p, tree, &f));
 	if (f.language == CL_LANGUAGE_SQL)
-		TRY(gw_need_level(p->stmt.worker, p->arena,
-		    CL_FEATURE_TEMP_ROUTINES, "LANGUAGE sql"));
+		TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_LANGUAGE_SQL));
 	TRY(gw_routine_read_args(p, sig, &f));
 	TRY(gw_routine_read_result(p, tree->returns, &f));
 	TRY(gw_routine_read_options(p, tree, &f));

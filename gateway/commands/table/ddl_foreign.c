@@ -578,9 +578,8 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	x.set = NEW_N(ch->own, uint32_t, def->n_set + 1);
 	TRY(check_tables(&x));
 	if (x.parent->partitioning.strategy)
-		TRY(gw_need_level(ch->stmt->worker, ch->arena,
-		    CL_FEATURE_PARTITIONED_REFERENCES,
-		    "a foreign key to a partitioned table"));
+		TRY(gw_need(ch->stmt->worker, ch->arena,
+		    GW_NEED_PARTITIONED_REFERENCE));
 	*out = (struct cl_foreign){.table = t->id,
 	    .parent = x.parent->id,
 	    .n_columns = def->n_columns,

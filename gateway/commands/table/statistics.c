@@ -199,8 +199,7 @@ create(struct command *c)
 	const struct sql_name *name = c->stmt->names.items;
 	struct gw_portal *p = c->p;
 
-	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_STATISTICS,
-	    "CREATE STATISTICS"));
+	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_STATISTICS));
 	TRY(find_table(p, &c->stmt->table, &c->def.table));
 	if (c->stmt->names.n) {
 		c->def.name = str_c(name->name);

@@ -551,9 +551,8 @@ gw_alter_domain(struct gw_portal *p, const struct sql_alter_type *at,
 		x.new_name = str_c(at->label);
 		x.of_not_null = not_null.len && str_eq(not_null, x.check.name);
 		if (x.of_not_null)
-			TRY(gw_need_level(p->stmt.worker, p->arena,
-			    CL_FEATURE_NAMED_NOT_NULL,
-			    "renaming a NOT NULL constraint"));
+			TRY(gw_need(
+			    p->stmt.worker, p->arena, GW_NEED_NOT_NULL_NAME));
 		break;
 	default:
 		break;

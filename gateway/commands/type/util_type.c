@@ -325,8 +325,7 @@ define_range(
 		    "language's locale");
 	/* Older gateways would not test the bounds. */
 	if (t->base.domain)
-		TRY(gw_need_level(p->stmt.worker, a, CL_FEATURE_DOMAIN_RANGES,
-		    "a range over a domain"));
+		TRY(gw_need(p->stmt.worker, a, GW_NEED_DOMAIN_RANGE));
 	if (str_eq(t->multirange, t->name))
 		return ERR(a, ERRCODE_DUPLICATE_OBJECT,
 		    "type \"%s\" already exists", ct->name.name);

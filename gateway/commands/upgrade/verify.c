@@ -550,8 +550,7 @@ gw_upgrade_verify(struct gw_portal *p, const struct cl_table *t)
 	struct ex_reach *reach;
 	uint32_t n = 1;
 
-	TRY(gw_need_level(p->stmt.worker, p->arena, CL_FEATURE_CONVERSION,
-	    "REINDEX (VERIFY)"));
+	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_VERIFY));
 	if (gw_txn_info(p->session).in_block || gw_nested_routine(p->session))
 		return ERR(p->arena, ERRCODE_ACTIVE_SQL_TRANSACTION,
 		    "REINDEX (VERIFY) cannot run inside a transaction block");

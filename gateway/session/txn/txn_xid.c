@@ -163,7 +163,7 @@ static struct err *
 open_registry(struct gw_session *s, struct arena *a, const char *what)
 {
 	TRY(gw_snapshots_check(s->w, a, what));
-	TRY(gw_need_level(s->w, a, CL_FEATURE_SYSTEM_COLUMNS, what));
+	TRY(gw_need_for(s->w, a, GW_NEED_TRANSACTION_ID, what));
 	return gw_ddl_default_slots(s->stmt, a);
 }
 

@@ -114,8 +114,7 @@ BODY(emit_message)
 	TRY(gw_running_session(ctx, &s));
 	TRY(gw_speculation_refuse(s, ctx->arena));
 	w = gw_session_worker(s);
-	TRY(gw_need_level(
-	    w, ctx->arena, CL_FEATURE_JOURNAL, "pg_logical_emit_message()"));
+	TRY(gw_need(w, ctx->arena, GW_NEED_EMIT_MESSAGE));
 	/* No leader would refuse a message for a slot that the gateway lacks.
 	 */
 	TRY(args[0].u.b ? gw_services_await_lease(s, ctx->arena)

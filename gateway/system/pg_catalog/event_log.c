@@ -105,8 +105,7 @@ fill_events(struct gw_fill *f)
 				      "permission denied for view events"),
 		    "Only superusers and roles with the privileges of "
 		    "pg_read_all_stats may read the event log.");
-	TRY(gw_need_level(
-	    s->worker, f->arena, CL_FEATURE_EVENT_LOG, "the event log"));
+	TRY(gw_need(s->worker, f->arena, GW_NEED_EVENT_LOG));
 	TRY(read_last_number(s, f->arena, &last));
 	next = last > CL_EVENTS_KEPT ? last - CL_EVENTS_KEPT + 1 : 1;
 	while (!e && next <= last) {

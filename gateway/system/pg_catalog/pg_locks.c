@@ -101,8 +101,7 @@ collect(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 	if (!gw_session_stmt(s))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "pg_locks cannot be read in this context");
-	TRY(gw_need_level(
-	    gw_session_worker(s), a, CL_FEATURE_OBJECT_LOCKS, "pg_locks"));
+	TRY(gw_need(gw_session_worker(s), a, GW_NEED_PG_LOCKS));
 	gw_stmt_progress(gw_session_stmt(s));
 	gw_lock_list_nodes(out, gw_facts_deadline(gw_session_stmt(s)));
 	first_use = out->n;

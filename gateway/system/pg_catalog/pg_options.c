@@ -438,8 +438,7 @@ fill_processes(struct gw_fill *f)
 		    "Only superusers and roles with the privileges of "
 		    "pg_read_all_settings may read the options of the "
 		    "programs.");
-	TRY(gw_need_level(
-	    w, f->arena, CL_FEATURE_STORED_SETTINGS, "skaidb.settings"));
+	TRY(gw_need(w, f->arena, GW_NEED_SETTINGS_VIEW));
 	nodes = ask(f->session, f->arena, &n);
 	if (w->settings)
 		gw_options_describe(w, f->arena, &own);

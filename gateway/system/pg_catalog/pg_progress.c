@@ -291,8 +291,8 @@ fill_finished(struct gw_fill *f)
 {
 	struct cl_ended_tasks all;
 
-	TRY(gw_need_level(gw_session_worker(f->session), f->arena,
-	    CL_FEATURE_RELAY, "skaidb.finished_jobs"));
+	TRY(gw_need(
+	    gw_session_worker(f->session), f->arena, GW_NEED_FINISHED_JOBS));
 	TRY(gw_ended_collect(gw_session_stmt(f->session), f->arena, &all));
 	for (uint32_t i = 0; i < all.n_items; i++)
 		if (may_see(f->session,

@@ -125,8 +125,7 @@ fill_secrets(struct gw_fill *f)
 		    "pg_read_all_settings may list the keys and certificates.");
 	if (!stmt)
 		return NULL;
-	TRY(gw_need_level(
-	    stmt->worker, f->arena, CL_FEATURE_SECRETS, "skaidb.secrets"));
+	TRY(gw_need(stmt->worker, f->arena, GW_NEED_SECRETS));
 	TRY(emit_nodes(f, stmt));
 	return emit_gateways(f, stmt);
 }

@@ -32,8 +32,7 @@ fill_failures(struct gw_fill *f)
 {
 	struct cl_failures all;
 
-	TRY(gw_need_level(gw_session_worker(f->session), f->arena,
-	    CL_FEATURE_RELAY, "skaidb.failed_statements"));
+	TRY(gw_need(gw_session_worker(f->session), f->arena, GW_NEED_FAILURES));
 	TRY(gw_failures_collect(gw_session_stmt(f->session), f->arena, &all));
 	for (uint32_t i = 0; i < all.n_items; i++) {
 		const struct cl_failure *x = &all.items[i];

@@ -155,11 +155,6 @@ struct gw_cluster_change {
 struct err *gw_ddl_cluster(
     struct gw_stmt *s, struct arena *a, const struct gw_cluster_change *change);
 
-/* What changes the catalog in ways that older builds do not understand needs a
- * level that all members have. 55000: one has not, or, to lower it, something
- * in the catalog needs more. */
-struct err *gw_ddl_level(struct gw_stmt *s, struct arena *a, uint32_t level);
-
 /* Members, by alias or id; 42704 when there is none. */
 /* Its copies move to the others; it is gone once it has none. 2BP01 when a
  * table is pinned to it, 55006 when it leaves already, 55000 for the last one.

@@ -3,6 +3,7 @@
 #include "base/fiber.h"
 #include "cluster/publication.h"
 #include "gateway/commands/table/ddl_alter.h"
+#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/replication/slot.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/rebind.h"

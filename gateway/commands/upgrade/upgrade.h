@@ -7,12 +7,15 @@
 
 struct ex_reach;
 struct gw_portal;
+struct gw_stmt;
 struct gw_worker;
 
 /* Starts the fiber that completes a raise for which no statement waits. */
 void gw_upgrader_start(struct gw_worker *w);
 /* ALTER CLUSTER SET FEATURE LEVEL. */
 struct err *gw_upgrade_raise(struct gw_portal *p, uint32_t level);
+/* Its catalog change. 55000 if a node or an object rules the level out. */
+struct err *gw_ddl_level(struct gw_stmt *s, struct arena *a, uint32_t level);
 /* REINDEX (VERIFY): computes the table's stored results again, and
  * records in the catalog which of them are outdated. */
 struct err *gw_upgrade_verify(struct gw_portal *p, const struct cl_table *t);

@@ -7,7 +7,7 @@ import subprocess
 from typing import NamedTuple
 
 from lib import Cluster, main
-from claims import claim, equal, wait_for
+from claims import check, claim, equal, wait_for
 
 SOURCE = pathlib.Path(__file__).resolve().parents[2] / "gateway/schema/table_options.c"
 COLUMNS = "(k int, at timestamptz, primary key (k, at))"
@@ -49,7 +49,8 @@ def create(table: str, *options: str, clause: str = "") -> str:
 
 
 def shown(c: Cluster, table: str) -> dict[str, str]:
-    (options,), = c.query("select reloptions from pg_class where relname = %s", (table,))
+    (options,), = c.query(
+        "select reloptions from pg_class where relname = %s", (table,))
     return dict(o.split("=", 1) for o in options or ())
 
 
@@ -59,8 +60,8 @@ def code(c: Cluster, sql: str) -> str | None:
 
 def check_create(c: Cluster, name: str, x: Example) -> None:
     option = f"{name} = {x.value}"
-    equal(code(c, create("bad", x.needs, f"{name} = {x.invalid}")) in ("22023", "42601"),
-          True, f"an invalid {name} is refused")
+    invalid = create("bad", x.needs, f"{name} = {x.invalid}")
+    check(code(c, invalid) in ("22023", "42601"), invalid)
     equal(code(c, create("bad", x.needs, "toast." + option)), "22023", "toast." + name)
     c.query(create("with_" + name, x.needs, option))
     equal(shown(c, "with_" + name).get(name), x.shown, name)

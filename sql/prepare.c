@@ -222,6 +222,9 @@ note_call_effects(const struct sql_bind *b, struct sql_prepared *p)
 	if (sql_parts_share_sequence(b->arena, plan))
 		plan->effects |= SQL_USES_SEQUENCE_STATE;
 	plan->effects &= ~(unsigned)SQL_ROUTINE_DRAWS;
+	if (p->triggers_run_sql)
+		plan->effects =
+		    sql_when_effects(b->arena, b->env, b->needs, plan->effects);
 	if (p->triggers_run_sql && sql_reads_settings(plan) &&
 	    sql_triggers_set_config(b->arena, b->env, b->needs))
 		plan->effects |= SQL_OTHERS_SET_CONFIG;

@@ -118,7 +118,8 @@ observes_batches(const struct sql_plan *p)
 {
 	if (!p->change && !p->writing_ctes)
 		return false;
-	return p->effects & (SQL_TOUCHES_TARGET | SQL_OTHERS_SET_CONFIG) ||
+	return p->effects & (SQL_TOUCHES_TARGET | SQL_OTHERS_SET_CONFIG |
+				SQL_WHEN_OBSERVES) ||
 	       (p->effects & (SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE) &&
 		   (p->writing_ctes || p->change->n_returning ||
 		       p->kind != SQL_STMT_INSERT || p->change->n_set));

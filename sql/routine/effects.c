@@ -520,6 +520,45 @@ sql_triggers_set_config(
 	return s.effects & SQL_SETS_CONFIG;
 }
 
+static bool
+visit_after_conditions(struct search *s, const struct cl_table *table)
+{
+	const struct cl_trigger *t;
+	bool found = false;
+
+	for (size_t at = 0; (t = cl_trigger_each(
+				 s->env->catalog, cl_table_oid(table), &at));) {
+		if (!t->when || !(t->type & CL_TRIGGER_ROW) ||
+		    t->type & CL_TRIGGER_BEFORE)
+			continue;
+		visit_text(s, t->when->text);
+		found = true;
+	}
+	return found;
+}
+
+unsigned
+sql_when_effects(struct arena *a, const struct sql_env *env,
+    const struct sql_need *needs, unsigned effects)
+{
+	const unsigned state = SQL_SETS_CONFIG | SQL_USES_SEQUENCE_STATE;
+	struct search s = begin(a, env, NULL);
+	bool found = false;
+
+	for (const struct sql_need *n = needs; n; n = n->next) {
+		const struct cl_table *t = written_table(env->catalog, n);
+		uint32_t count = 0;
+		const struct cl_table **all =
+		    t ? sql_tables_affected(s.arena, env, t, &count) : NULL;
+
+		for (uint32_t i = 0; i < count; i++)
+			found |= visit_after_conditions(&s, all[i]);
+	}
+	arena_free(s.arena);
+	effects |= s.effects & state;
+	return found && effects & state ? effects | SQL_WHEN_OBSERVES : effects;
+}
+
 bool
 sql_body_sets_config(
     struct arena *a, const struct sql_env *env, struct str text)

@@ -18,7 +18,8 @@ enum sql_effect {
 	SQL_OTHERS_SET_CONFIG = 16,
 	SQL_READER_PAUSES = 32, /* see sql_for_reader */
 	SQL_READS_AHEAD = 64,   /* its reader is expected to take all rows */
-	SQL_STARTS_LATER = 128  /* it pauses even before its first row */
+	SQL_STARTS_LATER = 128, /* it pauses even before its first row */
+	SQL_WHEN_OBSERVES = 256 /* see sql_when_effects */
 };
 
 #define SQL_ANY_EFFECT                                                         \
@@ -33,6 +34,11 @@ unsigned sql_routine_effects(
 /* Whether a trigger that fires between the written rows may set a parameter. */
 bool sql_triggers_set_config(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs);
+/* The WHEN of an AFTER ROW trigger is evaluated as its row is written. Adds its
+ * built-in calls to a statement's `effects`, and SQL_WHEN_OBSERVES if it could
+ * then tell that later rows were computed before that. */
+unsigned sql_when_effects(struct arena *a, const struct sql_env *env,
+    const struct sql_need *needs, unsigned effects);
 /* Whether PL/pgSQL statements, or routines that they run, may set one. */
 bool sql_body_sets_config(
     struct arena *a, const struct sql_env *env, struct str text);

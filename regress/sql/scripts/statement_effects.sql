@@ -180,3 +180,37 @@ merge into ordered using (select) s on true
 insert into ordered (c, b, id) values (nextval('turn'), nextval('turn'), 2), (0, 0, 3);
 insert into ordered (c, b, id) select nextval('turn'), nextval('turn'), 4;
 select * from ordered order by id;
+
+-- The WHEN of an AFTER ROW trigger runs before the next row is computed.
+create table watched (id serial primary key, who text);
+create table watched_parts (id int primary key, who text) partition by range (id);
+create table watched_part partition of watched_parts for values from (0) to (100);
+create function fired() returns trigger language plpgsql as $$
+begin raise notice '% for %', TG_NAME, coalesce(new.id, old.id); return null; end $$;
+create trigger by_routine after insert or update on watched
+    for each row when (tenant_pl() = new.who) execute function fired();
+create trigger by_builtin after insert on watched
+    for each row when (current_setting('app.tenant') = new.who) execute function fired();
+create trigger on_delete after delete on watched
+    for each row when (tenant() = old.who) execute function fired();
+create trigger on_part after insert on watched_part
+    for each row when (tenant() = new.who) execute function fired();
+insert into watched (who) select enter(g::text) from generate_series(1, 2) g;
+insert into watched (who) values (set_config('app.tenant', 'x', false)), (enter('y'));
+insert into watched values (11, enter('p')), (12, enter('q')) on conflict do nothing;
+insert into watched_parts select g, enter(g::text) from generate_series(1, 2) g;
+update watched set who = enter(who || '!') where id = 1;
+merge into watched using generate_series(21, 22) g on id = g
+    when not matched then insert values (g, enter(g::text));
+delete from watched where id = 2 and enter(who) <> '';
+-- Its own calls see the statement's, and the next row sees their effects.
+drop trigger by_routine on watched;
+drop trigger by_builtin on watched;
+create trigger latest after insert on watched
+    for each row when (currval('watched_id_seq') = new.id) execute function fired();
+insert into watched (who) values ('a'), ('b');
+drop trigger latest on watched;
+create trigger setter after insert on watched
+    for each row when (set_config('app.tenant', new.id::text, false) = '') execute function fired();
+insert into watched select g, tenant() from generate_series(31, 33) g;
+select * from watched where id > 30 order by id;

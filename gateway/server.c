@@ -16,6 +16,7 @@
 #include "expr/text/collation.h"
 #include "expr/text/regex.h"
 #include "gateway/auth/auth.h"
+#include "gateway/builtin.h"
 #include "gateway/commands/cluster/adopter.h"
 #include "gateway/commands/cluster/retentions.h"
 #include "gateway/commands/upgrade/upgrade.h"
@@ -495,8 +496,8 @@ seat_start(struct gw_server *s, uint32_t i)
 	seat->server = s;
 	seat->world = world_real_new(name, NULL);
 	world_real_busy_poll(seat->world, s->conf.busy_poll_us);
-	seat->worker =
-	    gw_worker_new(seat->world, &s->conf.worker, i, s->conf.threads);
+	seat->worker = gw_worker_new(seat->world, &s->conf.worker,
+	    &gw_builtin_commands, i, s->conf.threads);
 	gw_catalog_use_share(seat->worker->catalog, s->catalog);
 	gw_stats_share(seat->worker->stats, s->writes);
 	seat->worker->index_reports = s->control->index_reports;
@@ -590,7 +591,8 @@ gw_server_start(struct world *w, struct arena *a,
 		filestore_follow_reloads(archive);
 	}
 	s->catalog = gw_share_new(w->arena, world_real_call);
-	s->control = gw_worker_new(w, &s->conf.worker, 0, 1);
+	s->control =
+	    gw_worker_new(w, &s->conf.worker, &gw_builtin_commands, 0, 1);
 	gw_catalog_use_share(s->control->catalog, s->catalog);
 	gw_catalog_pace_polls(s->control->catalog);
 	s->control->settings = conf->settings;

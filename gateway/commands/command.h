@@ -6,6 +6,11 @@
 
 gw_command gw_util_object;
 
+/* The dispatcher: see struct gw_commands. */
+gw_command gw_utility;
+const struct sql_column_out *gw_utility_columns(struct gw_session *s,
+    const struct sql_stmt *stmt, struct arena *a, uint32_t *n);
+
 void gw_util_notice(struct gw_portal *p, const char *sqlstate, const char *fmt,
     ...) __attribute__((format(printf, 3, 4)));
 /* Finds the relation that a statement changes. Sets *out to NULL, with a

@@ -66,74 +66,71 @@ no_op(struct gw_session *s, struct gw_portal *p)
 	return NULL;
 }
 
-static const struct {
-	gw_command *run;
-	bool writes; /* refused in a read-only transaction */
-} handlers[] = {
-    [SQL_STMT_UPDATE] = {gw_util_update_databases, false},
-    [SQL_STMT_CREATE_TABLE] = {gw_util_table, true},
-    [SQL_STMT_CREATE_INDEX] = {gw_util_index, true},
-    [SQL_STMT_CREATE_DATABASE] = {gw_util_object, true},
-    [SQL_STMT_CREATE_SCHEMA] = {gw_util_object, true},
-    [SQL_STMT_CREATE_ROLE] = {gw_util_role, true},
-    [SQL_STMT_CREATE_SEQUENCE] = {gw_util_sequence, true},
-    [SQL_STMT_CREATE_VIEW] = {gw_util_view, true},
-    [SQL_STMT_POLICY] = {gw_util_policy, true},
-    [SQL_STMT_STATISTICS] = {gw_util_statistics, true},
-    [SQL_STMT_DEFINE] = {gw_util_define, true},
-    [SQL_STMT_CREATE_TRIGGER] = {gw_util_create_trigger, true},
-    [SQL_STMT_CREATE_TYPE] = {gw_util_create_type, true},
-    [SQL_STMT_ALTER_TYPE] = {gw_util_alter_type, true},
-    [SQL_STMT_ALTER_SEQUENCE] = {gw_util_sequence, true},
-    [SQL_STMT_ALTER_ROLE] = {gw_util_role, true},
-    [SQL_STMT_ALTER_ROLE_SET] = {gw_util_set_default, true},
-    [SQL_STMT_ALTER_DATABASE_SET] = {gw_util_set_default, true},
-    [SQL_STMT_ALTER_TABLE] = {gw_util_alter_relation, true},
-    [SQL_STMT_ALTER_OBJECT] = {gw_util_alter_object, true},
-    [SQL_STMT_RENAME] = {gw_util_rename_object, true},
-    [SQL_STMT_DROP] = {gw_util_object, true},
-    [SQL_STMT_TRUNCATE] = {gw_util_truncate, true},
-    [SQL_STMT_COMMENT] = {gw_util_comment, true},
-    [SQL_STMT_SET] = {gw_util_set, false},
-    [SQL_STMT_SET_CONSTRAINTS] = {gw_util_set_constraints, false},
-    [SQL_STMT_SHOW] = {gw_util_show, false},
-    [SQL_STMT_TRANSACTION] = {gw_txn_statement, false},
-    [SQL_STMT_COPY] = {gw_util_copy, false},
-    [SQL_STMT_PREPARE] = {gw_util_prepared, false},
-    [SQL_STMT_EXECUTE] = {gw_util_prepared, false},
-    [SQL_STMT_EXPLAIN] = {gw_util_prepared, false}, /* of EXECUTE */
-    [SQL_STMT_DEALLOCATE] = {gw_util_prepared, false},
-    [SQL_STMT_DECLARE] = {gw_util_cursor, false},
-    [SQL_STMT_FETCH] = {gw_util_cursor, false},
-    [SQL_STMT_CLOSE] = {gw_util_cursor, false},
-    [SQL_STMT_DISCARD] = {gw_util_discard, false},
-    [SQL_STMT_LOCK] = {gw_util_lock, false},
-    [SQL_STMT_VACUUM] = {gw_util_vacuum, false},
-    [SQL_STMT_LISTEN] = {gw_util_notify, false},
-    [SQL_STMT_UNLISTEN] = {gw_util_notify, false},
-    [SQL_STMT_NOTIFY] = {gw_util_notify, false},
-    [SQL_STMT_CHECKPOINT] = {no_op, false},
-    [SQL_STMT_REINDEX] = {gw_util_reindex, true},
-    [SQL_STMT_EXTENSION] = {gw_util_extension, true},
-    [SQL_STMT_CALL] = {gw_routine_call, false},
-    [SQL_STMT_DO] = {gw_pl_do, false},
-    [SQL_STMT_CREATE_FUNCTION] = {gw_util_create_routine, true},
-    [SQL_STMT_DROP_FUNCTION] = {gw_util_drop_routine, true},
-    [SQL_STMT_ALTER_FUNCTION] = {gw_util_alter_routine, true},
-    [SQL_STMT_REFRESH] = {gw_util_refresh, true},
-    [SQL_STMT_GRANT] = {gw_util_grant, true},
-    [SQL_STMT_GRANT_ROLE] = {gw_util_grant_role, true},
-    [SQL_STMT_OWNED] = {gw_util_owned, true},
-    [SQL_STMT_USE] = {gw_util_use, false},
-    [SQL_STMT_SHOW_LIST] = {gw_util_list, false},
-    [SQL_STMT_DESCRIBE] = {gw_util_list, false},
-    [SQL_STMT_REPAIR_CLUSTER] = {gw_util_repair, false},
-    [SQL_STMT_RECLAIM] = {gw_util_reclaim, false},
-    [SQL_STMT_BACKUP] = {gw_util_backup, false},
-    [SQL_STMT_RESTORE] = {gw_util_restore, true},
-    [SQL_STMT_ALTER_CLUSTER] = {gw_util_cluster, true},
-    [SQL_STMT_ALTER_NODE] = {gw_util_node, true},
-    [SQL_STMT_ALTER_SYSTEM] = {gw_util_system, true},
+static gw_command *const handlers[] = {
+    [SQL_STMT_UPDATE] = gw_util_update_databases,
+    [SQL_STMT_CREATE_TABLE] = gw_util_table,
+    [SQL_STMT_CREATE_INDEX] = gw_util_index,
+    [SQL_STMT_CREATE_DATABASE] = gw_util_object,
+    [SQL_STMT_CREATE_SCHEMA] = gw_util_object,
+    [SQL_STMT_CREATE_ROLE] = gw_util_role,
+    [SQL_STMT_CREATE_SEQUENCE] = gw_util_sequence,
+    [SQL_STMT_CREATE_VIEW] = gw_util_view,
+    [SQL_STMT_POLICY] = gw_util_policy,
+    [SQL_STMT_STATISTICS] = gw_util_statistics,
+    [SQL_STMT_DEFINE] = gw_util_define,
+    [SQL_STMT_CREATE_TRIGGER] = gw_util_create_trigger,
+    [SQL_STMT_CREATE_TYPE] = gw_util_create_type,
+    [SQL_STMT_ALTER_TYPE] = gw_util_alter_type,
+    [SQL_STMT_ALTER_SEQUENCE] = gw_util_sequence,
+    [SQL_STMT_ALTER_ROLE] = gw_util_role,
+    [SQL_STMT_ALTER_ROLE_SET] = gw_util_set_default,
+    [SQL_STMT_ALTER_DATABASE_SET] = gw_util_set_default,
+    [SQL_STMT_ALTER_TABLE] = gw_util_alter_relation,
+    [SQL_STMT_ALTER_OBJECT] = gw_util_alter_object,
+    [SQL_STMT_RENAME] = gw_util_rename_object,
+    [SQL_STMT_DROP] = gw_util_object,
+    [SQL_STMT_TRUNCATE] = gw_util_truncate,
+    [SQL_STMT_COMMENT] = gw_util_comment,
+    [SQL_STMT_SET] = gw_util_set,
+    [SQL_STMT_SET_CONSTRAINTS] = gw_util_set_constraints,
+    [SQL_STMT_SHOW] = gw_util_show,
+    [SQL_STMT_TRANSACTION] = gw_txn_statement,
+    [SQL_STMT_COPY] = gw_util_copy,
+    [SQL_STMT_PREPARE] = gw_util_prepared,
+    [SQL_STMT_EXECUTE] = gw_util_prepared,
+    [SQL_STMT_EXPLAIN] = gw_util_prepared, /* of EXECUTE */
+    [SQL_STMT_DEALLOCATE] = gw_util_prepared,
+    [SQL_STMT_DECLARE] = gw_util_cursor,
+    [SQL_STMT_FETCH] = gw_util_cursor,
+    [SQL_STMT_CLOSE] = gw_util_cursor,
+    [SQL_STMT_DISCARD] = gw_util_discard,
+    [SQL_STMT_LOCK] = gw_util_lock,
+    [SQL_STMT_VACUUM] = gw_util_vacuum,
+    [SQL_STMT_LISTEN] = gw_util_notify,
+    [SQL_STMT_UNLISTEN] = gw_util_notify,
+    [SQL_STMT_NOTIFY] = gw_util_notify,
+    [SQL_STMT_CHECKPOINT] = no_op,
+    [SQL_STMT_REINDEX] = gw_util_reindex,
+    [SQL_STMT_EXTENSION] = gw_util_extension,
+    [SQL_STMT_CALL] = gw_routine_call,
+    [SQL_STMT_DO] = gw_pl_do,
+    [SQL_STMT_CREATE_FUNCTION] = gw_util_create_routine,
+    [SQL_STMT_DROP_FUNCTION] = gw_util_drop_routine,
+    [SQL_STMT_ALTER_FUNCTION] = gw_util_alter_routine,
+    [SQL_STMT_REFRESH] = gw_util_refresh,
+    [SQL_STMT_GRANT] = gw_util_grant,
+    [SQL_STMT_GRANT_ROLE] = gw_util_grant_role,
+    [SQL_STMT_OWNED] = gw_util_owned,
+    [SQL_STMT_USE] = gw_util_use,
+    [SQL_STMT_SHOW_LIST] = gw_util_list,
+    [SQL_STMT_DESCRIBE] = gw_util_list,
+    [SQL_STMT_REPAIR_CLUSTER] = gw_util_repair,
+    [SQL_STMT_RECLAIM] = gw_util_reclaim,
+    [SQL_STMT_BACKUP] = gw_util_backup,
+    [SQL_STMT_RESTORE] = gw_util_restore,
+    [SQL_STMT_ALTER_CLUSTER] = gw_util_cluster,
+    [SQL_STMT_ALTER_NODE] = gw_util_node,
+    [SQL_STMT_ALTER_SYSTEM] = gw_util_system,
 };
 
 /* Returns the relations that the statement drops, empties or alters. */
@@ -198,8 +195,9 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 
 	if (kind == SQL_STMT_UNSUPPORTED)
 		return err_copy(p->arena, p->st->stmt->u.unsupported.error);
-	ASSERT(kind < sizeof handlers / sizeof *handlers && handlers[kind].run);
-	if (handlers[kind].writes &&
+	ASSERT(kind < sizeof handlers / sizeof *handlers && handlers[kind]);
+	if (kind != SQL_STMT_COPY && kind != SQL_STMT_VACUUM &&
+	    gw_utility_writes(p->st->stmt) &&
 	    !gw_has_level(&p->stmt, CL_FEATURE_GRAMMAR_17) &&
 	    sql_has_newer_syntax(p->st->stmt))
 		return gw_need(p->stmt.worker, p->arena, GW_NEED_GRAMMAR_17);
@@ -211,19 +209,8 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 		return gw_util_trigger(s, p);
 	if (kind == SQL_STMT_CREATE_INDEX || kind == SQL_STMT_ALTER_TABLE ||
 	    kind == SQL_STMT_REINDEX)
-		return gw_index_command(p, handlers[kind].run);
-	return handlers[kind].run(s, p);
-}
-
-bool
-gw_utility_writes(const struct sql_stmt *stmt)
-{
-	if (stmt->kind == SQL_STMT_COPY)
-		return stmt->u.copy.from;
-	if (stmt->kind == SQL_STMT_VACUUM)
-		return stmt->u.vacuum.index != NULL;
-	return stmt->kind < sizeof handlers / sizeof *handlers &&
-	       handlers[stmt->kind].writes;
+		return gw_index_command(p, handlers[kind]);
+	return handlers[kind](s, p);
 }
 
 /* ---- columns ---- */

@@ -6,6 +6,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/locks.h"
 #include "cluster/oid.h"
+#include "expr/index.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/depend_drop.h"
@@ -18,6 +19,7 @@
 #include "sql/bind/compatibility.h"
 #include "sql/bind/new_refusal.h"
 #include "sql/bind/user_type.h"
+#include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
@@ -913,4 +915,62 @@ gw_drop_column(struct gw_change *ch, struct cl_table *t, uint32_t column,
 	*t = *cl_catalog_table(ch->catalog, o.id);
 	ch->nothing = false;
 	return NULL;
+}
+
+/* ---- foreign keys ---- */
+
+bool
+gw_index_finds_children(const struct cl_foreign *f, const struct cl_index *i)
+{
+	uint32_t ids[CL_INDEX_COLUMNS_MAX];
+
+	if (i->where.len || i->state == CL_INDEX_FAILED ||
+	    !ex_index_is_stored(i))
+		return false;
+	for (uint32_t k = 0; k < i->n_columns; k++)
+		ids[k] = i->columns[k].column;
+	return sql_foreign_fits(f->columns, f->n_columns, ids, i->n_columns);
+}
+
+bool
+gw_pkey_finds_children(const struct cl_foreign *f, const struct cl_table *t)
+{
+	return sql_foreign_fits(f->columns, f->n_columns, t->pkey, t->n_pkey);
+}
+
+/* Another foreign key may have got no index because this one was there. */
+static bool
+hand_over(struct gw_change *ch, const struct cl_index *i)
+{
+	const struct cl_table *t = cl_catalog_table(ch->catalog, i->table);
+	const struct cl_foreign *f;
+	size_t at = 0;
+
+	while ((f = cl_foreign_of(ch->catalog, i->table, &at))) {
+		const struct cl_object *o =
+		    cl_ddl_find(ch->ddl, CL_FOREIGN, f->id);
+		struct cl_object heir;
+
+		if (!o || !gw_index_finds_children(f, i) ||
+		    gw_pkey_finds_children(f, t) ||
+		    cl_ddl_find(ch->ddl, CL_INDEX, o->u.foreign.index))
+			continue;
+		heir = *o;
+		heir.u.foreign.index = i->id;
+		cl_ddl_replace(ch->ddl, &heir);
+		return true;
+	}
+	return false;
+}
+
+void
+gw_foreign_drop(struct gw_change *ch, uint32_t id)
+{
+	const struct cl_object *f = cl_ddl_find(ch->ddl, CL_FOREIGN, id), *i;
+
+	ASSERT(f);
+	i = cl_ddl_find(ch->ddl, CL_INDEX, f->u.foreign.index);
+	cl_ddl_drop(ch->ddl, CL_FOREIGN, id);
+	if (i && !hand_over(ch, &i->u.index))
+		cl_ddl_drop(ch->ddl, CL_INDEX, i->id);
 }

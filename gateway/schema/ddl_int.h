@@ -143,6 +143,16 @@ struct gw_alter_op {
 	bool first; /* makes room for others: what is dropped */
 	bool late;  /* begins when what the others have begun is ready */
 };
+
+/* SET and RESET of replication and nodes. 55006 while it moves. */
+extern const struct gw_alter_op gw_alter_place; /* struct gw_placing */
+/* CANCEL MOVE: what they set is undone. 55000 when it does not move for that.
+ */
+extern const struct gw_alter_op gw_alter_cancel_move;
+/* SET (placement_finalized = true): the move goes on without new owners that
+ * are down. 55000 unless the others are a majority in each slot. */
+extern const struct gw_alter_op gw_alter_finalize;
+
 /* A constraint that is added: the name to begin it under (empty: one is to be
  * made up), that it has got this one, and the one that it is to end with. */
 struct gw_added_name;
@@ -171,6 +181,11 @@ struct gw_foreign_make {
 };
 struct err *gw_foreign_add(struct gw_change *ch, struct cl_table *t,
     const struct gw_foreign_make *m, struct cl_foreign *out);
+/* Whether the index, or the primary key, can look up the referencing rows. */
+bool gw_index_finds_children(
+    const struct cl_foreign *f, const struct cl_index *i);
+bool gw_pkey_finds_children(
+    const struct cl_foreign *f, const struct cl_table *t);
 /* With its index, unless another one has use for that. */
 void gw_foreign_drop(struct gw_change *ch, uint32_t id);
 

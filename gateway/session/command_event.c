@@ -4,6 +4,7 @@
 #include "gateway/schema/event_log.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
+#include "gateway/worker/worker.h"
 
 static enum cl_event_category
 category_of_object(enum sql_object object)
@@ -112,7 +113,7 @@ gw_utility_with_event(struct gw_session *s, struct gw_portal *p)
 	struct err *e;
 
 	p->stmt.event = event_of(s, p);
-	e = gw_utility(s, p);
+	e = gw_session_worker(s)->commands->run(s, p);
 	if (!e && needs_own_entry(p->st->stmt) && !p->stmt.event->number) {
 		const struct err *lost = gw_event_write(&p->stmt, p->arena);
 

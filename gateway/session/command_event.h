@@ -5,7 +5,7 @@
 
 #include "gateway/session/portal.h"
 
-/* Runs gw_utility, with p->stmt.event set if the statement is to be recorded.
+/* Runs a utility, with p->stmt.event set if the statement is to be recorded.
  */
 gw_command gw_utility_with_event;
 

@@ -244,6 +244,46 @@ set_env(struct gw_session *s, struct gw_portal *p)
 	p->env.n_formats = p->run->n_formats;
 }
 
+bool
+gw_utility_writes(const struct sql_stmt *stmt)
+{
+	switch (stmt->kind) {
+	case SQL_STMT_COPY:
+		return stmt->u.copy.from;
+	case SQL_STMT_VACUUM:
+		return stmt->u.vacuum.index != NULL;
+	case SQL_STMT_SET:
+	case SQL_STMT_SET_CONSTRAINTS:
+	case SQL_STMT_SHOW:
+	case SQL_STMT_TRANSACTION:
+	case SQL_STMT_PREPARE:
+	case SQL_STMT_EXECUTE:
+	case SQL_STMT_DEALLOCATE:
+	case SQL_STMT_DECLARE:
+	case SQL_STMT_FETCH:
+	case SQL_STMT_CLOSE:
+	case SQL_STMT_DISCARD:
+	case SQL_STMT_LOCK:
+	case SQL_STMT_LISTEN:
+	case SQL_STMT_UNLISTEN:
+	case SQL_STMT_NOTIFY:
+	case SQL_STMT_CHECKPOINT:
+	case SQL_STMT_CALL:
+	case SQL_STMT_DO:
+	case SQL_STMT_USE:
+	case SQL_STMT_SHOW_LIST:
+	case SQL_STMT_DESCRIBE:
+	case SQL_STMT_REPAIR_CLUSTER:
+	case SQL_STMT_RECLAIM:
+	case SQL_STMT_BACKUP:
+	case SQL_STMT_UNSUPPORTED:
+		return false;
+	default:
+		/* The kinds up to EXPLAIN are not utilities. */
+		return stmt->kind > SQL_STMT_EXPLAIN;
+	}
+}
+
 /* The statements of triggers and functions are checked when they run. */
 static bool
 writes_only_temporary(struct gw_portal *p)

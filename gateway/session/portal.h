@@ -94,13 +94,16 @@ gw_command gw_util_prepared, gw_util_cursor, gw_util_use, gw_util_discard,
 /* The columns of EXECUTE or FETCH; NULL if there are none or it will fail. */
 const struct sql_column_out *gw_columns_behind(struct gw_session *s,
     const struct sql_stmt *stmt, struct arena *a, uint32_t *n);
-/* The dispatcher (commands/util.c), for the session. */
-struct err *gw_utility(struct gw_session *s, struct gw_portal *p);
-/* Refused in a read-only transaction. */
+/* Whether it is a utility that a read-only transaction refuses. */
 bool gw_utility_writes(const struct sql_stmt *stmt);
-/* Columns of utilities that return rows; NULL for the others. */
-const struct sql_column_out *gw_utility_columns(struct gw_session *s,
-    const struct sql_stmt *stmt, struct arena *a, uint32_t *n);
+
+/* How a session reaches the commands, which are a later layer. */
+struct gw_commands {
+	gw_command *run;
+	/* Returns NULL for a utility that returns no rows. */
+	const struct sql_column_out *(*columns)(struct gw_session *s,
+	    const struct sql_stmt *stmt, struct arena *a, uint32_t *n);
+};
 
 /* Where a statement reads, and writes if it does. */
 struct sql_source *gw_txn_source(

@@ -455,8 +455,8 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 		return e;
 	}
 	if (p->prepared->utility)
-		p->columns =
-		    gw_utility_columns(s, st->stmt, p->arena, &p->n_columns);
+		p->columns = s->w->commands->columns(
+		    s, st->stmt, p->arena, &p->n_columns);
 	if (!p->columns && p->prepared->returns_rows) {
 		p->columns = p->prepared->columns;
 		p->n_columns = p->prepared->n_columns;

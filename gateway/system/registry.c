@@ -1,8 +1,7 @@
-/* The relations and functions of the system schemas. The tables here are
+/* The relations of the system schemas. The tables here are
  * written before main and then only read. */
 #include <stdlib.h>
 
-#include "expr/register.h"
 #include "gateway/session/context.h"
 #include "gateway/system/postgres_17.h"
 #include "gateway/system/relation.h"
@@ -11,12 +10,6 @@
 #include "sql/bind/new_names.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_row.h"
-
-#define RELATIONS(x) extern const struct gw_relations gw_relations_##x;
-#define FUNCTIONS(x) extern const struct ex_funcs gw_functions_##x;
-#include "gateway/system/registry.def"
-#undef RELATIONS
-#undef FUNCTIONS
 
 #define SYSTEM_MAX     320
 #define FORMS_17_MAX   32
@@ -150,18 +143,11 @@ derive_form_17(struct gw_system *old)
 	}
 }
 
-static void
-add_relations(const struct gw_relations *list)
+void
+gw_system_add(const struct gw_relations *list)
 {
 	for (size_t i = 0; i < list->n; i++)
 		add_relation(&list->p[i]);
-}
-
-static void
-add_functions(const struct ex_funcs *list)
-{
-	for (size_t i = 0; i < list->n; i++)
-		ex_func_register(&list->p[i]);
 }
 
 static int
@@ -188,12 +174,9 @@ order_names(const void *x, const void *y)
 	return order_name(*p, (*q)->schema, str_c((*q)->table.name));
 }
 
-__attribute__((constructor(EX_TYPES_READY))) static void
-register_all(void)
+void
+gw_system_index(void)
 {
-#define RELATIONS(x) add_relations(&gw_relations_##x);
-#define FUNCTIONS(x) add_functions(&gw_functions_##x);
-#include "gateway/system/registry.def"
 	qsort(systems, n_systems, sizeof *systems, order_oids);
 	for (size_t i = 0; i < n_systems; i++) {
 		by_name[i] = &systems[i];

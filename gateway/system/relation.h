@@ -12,7 +12,7 @@
  *           .columns = "oid oid!*, name name!, moons text[]"}};
  *   GW_RELATIONS(planets);
  *
- * The file also needs the line RELATIONS(planets) in registry.def. */
+ * The file also needs the line RELATIONS(planets) in gateway/builtin.def. */
 #ifndef GATEWAY_SYSTEM_RELATION_H
 #define GATEWAY_SYSTEM_RELATION_H
 
@@ -82,6 +82,10 @@ struct gw_system {
 	const struct gw_system *other;
 	bool is_17; /* this is the form for PostgreSQL 17 */
 };
+
+/* gateway/builtin.c adds all relations before main, and then indexes them. */
+void gw_system_add(const struct gw_relations *list);
+void gw_system_index(void);
 
 /* The form of s for the version; NULL if that has none. s may be NULL. */
 const struct gw_system *gw_system_as(const struct gw_system *s, bool of_17);

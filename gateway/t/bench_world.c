@@ -1,6 +1,7 @@
 #include "gateway/t/bench_world.h"
 
 #include "expr/table.h"
+#include "gateway/builtin.h"
 #include "gateway/schema/ddl.h"
 #include "regress/lib/cu.h"
 #include "regress/sim/world_sim.h"
@@ -56,7 +57,7 @@ boot(void *arg, struct world *w)
 	b->conf.peer.key = b->store.secret;
 	if (r->tune)
 		r->tune(b);
-	b->worker = gw_worker_new(w, &b->conf, 0, 1);
+	b->worker = gw_worker_new(w, &b->conf, &gw_builtin_commands, 0, 1);
 	fiber_spawn(w, "test", FIBER_STACK_GATEWAY, run_fiber, r);
 }
 

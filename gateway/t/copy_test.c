@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/stream.h"
+#include "gateway/builtin.h"
 #include "gateway/session/session.h"
 #include "gateway/t/fake_node.h"
 #include "gateway/worker/worker.h"
@@ -202,7 +203,7 @@ boot(void *arg, struct world *w)
 	r->conf.seeds = r->store.nodes[0]->addr;
 	r->conf.peer.key = r->store.secret;
 	r->conf.insert_batch = 64u << 10;
-	r->worker = gw_worker_new(w, &r->conf, 0, 1);
+	r->worker = gw_worker_new(w, &r->conf, &gw_builtin_commands, 0, 1);
 	stream_pair(w, &r->stream, &server);
 	gw_session_serve(r->worker, server, NULL);
 	fiber_spawn(w, "client", FIBER_STACK_GATEWAY, client_fiber, r);

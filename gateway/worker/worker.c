@@ -49,8 +49,8 @@ gw_conf_defaults(struct gw_conf *c)
 }
 
 struct gw_worker *
-gw_worker_new(
-    struct world *w, const struct gw_conf *conf, uint32_t index, uint32_t count)
+gw_worker_new(struct world *w, const struct gw_conf *conf,
+    const struct gw_commands *commands, uint32_t index, uint32_t count)
 {
 	struct gw_worker *k = NEW(w->arena, struct gw_worker);
 
@@ -62,6 +62,7 @@ gw_worker_new(
 	k->magic = WORKER_MAGIC;
 	k->world = w;
 	k->conf = conf;
+	k->commands = commands;
 	k->index = index;
 	k->count = count;
 	k->started_us = world_wall_us(w);

@@ -9,6 +9,7 @@
 #include "gateway/worker/leaders.h"
 #include "gateway/worker/peer.h"
 
+struct gw_commands;
 struct stream;
 
 struct gw_conf {
@@ -51,7 +52,8 @@ void gw_conf_without_shortcuts(struct gw_conf *c);
 struct gw_worker {
 	uint32_t magic;
 	struct world *world;
-	const struct gw_conf *conf; /* options.h replaces it */
+	const struct gw_conf *conf;         /* options.h replaces it */
+	const struct gw_commands *commands; /* session/portal.h */
 	struct gw_peers *peers;
 	struct gw_leaders *leaders;
 	struct gw_catalog *catalog;
@@ -125,9 +127,10 @@ struct gw_worker {
 	uint32_t sibling_tables[64];
 };
 
-/* `conf` must outlive the worker. Starts following the catalog. */
+/* Starts following the catalog. `conf` must outlive the worker. `commands` is
+ * &gw_builtin_commands (gateway/builtin.h). */
 struct gw_worker *gw_worker_new(struct world *w, const struct gw_conf *conf,
-    uint32_t index, uint32_t count);
+    const struct gw_commands *commands, uint32_t index, uint32_t count);
 /* Ends background fibers and closes all links. */
 void gw_worker_stop(struct gw_worker *w);
 /* Has a catalog, and heard of its source lately. */

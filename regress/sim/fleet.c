@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "base/stream.h"
 #include "cluster/msg.h"
+#include "gateway/builtin.h"
 #include "gateway/commands/cluster/adopter.h"
 #include "gateway/session/session.h"
 #include "gateway/worker/catalog_share.h"
@@ -477,7 +478,8 @@ start_siblings(struct fleet_gateway *g)
 	g->share = share;
 	gw_catalog_use_share(g->worker->catalog, share);
 	for (size_t i = 0; i < sizeof g->siblings / sizeof *g->siblings; i++) {
-		g->siblings[i] = gw_worker_new(w, g->worker->conf, 0, 1);
+		g->siblings[i] = gw_worker_new(
+		    w, g->worker->conf, &gw_builtin_commands, 0, 1);
 		gw_catalog_use_share(g->siblings[i]->catalog, share);
 	}
 }
@@ -509,7 +511,7 @@ boot_gateway(void *arg, struct world *w)
 		if (g->index)
 			c->staged_bytes = g->index % 2 ? 64 : 256;
 	}
-	g->worker = gw_worker_new(w, c, 0, 1);
+	g->worker = gw_worker_new(w, c, &gw_builtin_commands, 0, 1);
 	if (g->fleet->conf.shares_catalog)
 		start_siblings(g);
 	gw_adopter_start(g->worker);

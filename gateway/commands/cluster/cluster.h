@@ -10,4 +10,9 @@ const struct sql_column_out *gw_backup_columns(uint32_t *n);
 const struct sql_column_out *gw_repair_columns(uint32_t *n);
 const struct sql_column_out *gw_reclaim_columns(uint32_t *n);
 
+/* For the zones of a table from a backup or a dump: fails if the table would go
+ * to other zones, unless the session has consented. */
+struct err *gw_placing_check_restored(struct gw_portal *p,
+    const struct cl_catalog *c, struct str table, struct str zones);
+
 #endif

@@ -42,21 +42,6 @@ gw_ddl_cluster(
 
 /* ---- members ---- */
 
-struct err *
-gw_member_unknown(struct gw_change *ch, struct str ref)
-{
-	return err_hint(ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
-			    "node \"%.*s\" does not exist", STR_FMT(ref)),
-	    "SHOW CLUSTER lists the nodes' aliases and ids.");
-}
-
-struct err *
-gw_member_leaves(struct gw_change *ch, const struct cl_object *member)
-{
-	return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
-	    "node \"%.*s\" is being removed", STR_FMT(member->u.member.alias));
-}
-
 static struct err *
 find(struct gw_change *ch, struct str ref, const struct cl_object **out)
 {

@@ -2,6 +2,7 @@
 #include "base/conf.h"
 #include "cluster/dead_nodes.h"
 #include "cluster/entry_table.h"
+#include "cluster/zones.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/commands/cluster/declare_lost.h"
 #include "gateway/commands/upgrade/upgrade.h"
@@ -261,4 +262,22 @@ gw_util_node(struct gw_session *s, struct gw_portal *p)
 	TRY(check_superuser(s, p));
 	return gw_ddl_rename_node(
 	    &p->stmt, p->arena, str_c(n->ref), str_c(n->alias));
+}
+
+struct err *
+gw_placing_check_restored(struct gw_portal *p, const struct cl_catalog *c,
+    struct str table, struct str zones)
+{
+	const char *consent = gw_setting_get(
+	    gw_session_settings(p->session), "skaidb.restore_outside_zones");
+
+	if (!cl_zones_are_elsewhere(c, zones) || strcmp(consent, "on") == 0)
+		return NULL;
+	zones = cl_zones_text(p->arena, zones);
+	return err_hint(
+	    ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"table \"%.*s\" would be restored outside its zones (%.*s)",
+		STR_FMT(table), STR_FMT(zones)),
+	    "Add a node to those zones, or SET skaidb.restore_outside_zones = "
+	    "on.");
 }

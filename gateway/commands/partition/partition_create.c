@@ -2,8 +2,8 @@
  * LIKE its parent, and then attached. */
 #include "cluster/oid.h"
 #include "cluster/zones.h"
-#include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/partition/partition.h"
+#include "gateway/schema/placing.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/worker/access.h"
 

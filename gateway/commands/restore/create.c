@@ -1,8 +1,9 @@
 /* Creates the copies in the catalog, with their names and placements. */
 #include "cluster/catalog_text.h"
 #include "cluster/zones.h"
-#include "gateway/commands/cluster/placing.h"
+#include "gateway/commands/cluster/cluster.h"
 #include "gateway/commands/restore/plan.h"
+#include "gateway/schema/placing.h"
 #include "gateway/worker/worker.h"
 #include "sql/bind/user_type.h"
 #include "sql/partition/tree.h"

@@ -1,43 +1,6 @@
 /* Sequences: making and changing them, and what goes with them. */
-#include "base/utf8.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
-
-/* ---- names ---- */
-
-/* table_column_seq, the longer part cut until it fits, never inside a
- * character; without a column table_seq. */
-struct str
-gw_object_name(
-    struct arena *a, struct str table, struct str column, const char *label)
-{
-	const char *link = column.len ? "_" : "";
-	size_t most = GW_NAME_MAX - strlen(label) - strlen(link) - 1;
-
-	while (table.len + column.len > most) {
-		struct str *cut = table.len > column.len ? &table : &column;
-
-		*cut = utf8_clip(*cut, cut->len - 1);
-	}
-	return str_c(arena_printf(
-	    a, "%.*s%s%.*s_%s", STR_FMT(table), link, STR_FMT(column), label));
-}
-
-struct str
-gw_relation_name(struct gw_change *ch, uint32_t schema, struct str table,
-    struct str column, const char *label, const struct map *taken)
-{
-	const char *numbered = label;
-	struct str name;
-
-	for (unsigned i = 1;; i++) {
-		name = gw_object_name(ch->own, table, column, numbered);
-		if (!gw_name_taken(ch, schema, name) &&
-		    !(taken && map_get(taken, name)))
-			return name;
-		numbered = arena_printf(ch->own, "%s%u", label, i);
-	}
-}
 
 /* ---- CREATE ---- */
 

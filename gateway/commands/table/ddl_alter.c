@@ -2,11 +2,11 @@
 #include "gateway/commands/table/ddl_alter.h"
 
 #include "base/fiber.h"
-#include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/pending_read.h"
+#include "gateway/schema/placing.h"
 #include "gateway/schema/rebind.h"
 #include "gateway/worker/worker.h"
 

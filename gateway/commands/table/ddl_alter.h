@@ -85,15 +85,6 @@ struct gw_rename_foreign {
 };
 extern const struct gw_alter_op gw_alter_rename_foreign;
 
-/* SET and RESET of replication and nodes. 55006 while it moves. */
-extern const struct gw_alter_op gw_alter_place; /* struct gw_placing */
-/* CANCEL MOVE: what they set is undone. 55000 when it does not move for that.
- */
-extern const struct gw_alter_op gw_alter_cancel_move;
-/* SET (placement_finalized = true): the move goes on without new owners that
- * are down. 55000 unless the others are a majority in each slot. */
-extern const struct gw_alter_op gw_alter_finalize;
-
 /* RENAME CONSTRAINT of the primary key. */
 struct gw_rename_key {
 	struct str name;

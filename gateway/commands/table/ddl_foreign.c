@@ -367,25 +367,6 @@ choose_name(struct making *x)
 
 /* ---- the index by which children are found ---- */
 
-static bool
-finds(const struct cl_foreign *f, const struct cl_index *i)
-{
-	uint32_t ids[CL_INDEX_COLUMNS_MAX];
-
-	if (i->where.len || i->state == CL_INDEX_FAILED ||
-	    !ex_index_is_stored(i))
-		return false;
-	for (uint32_t k = 0; k < i->n_columns; k++)
-		ids[k] = i->columns[k].column;
-	return sql_foreign_fits(f->columns, f->n_columns, ids, i->n_columns);
-}
-
-static bool
-key_finds(const struct cl_foreign *f, const struct cl_table *t)
-{
-	return sql_foreign_fits(f->columns, f->n_columns, t->pkey, t->n_pkey);
-}
-
 /* Whether the index compares a column's bytes, but actions its collation. */
 static bool
 is_too_strict(const struct making *x, const struct cl_index *i)
@@ -405,10 +386,11 @@ is_found(const struct making *x)
 	const struct cl_index *i;
 	size_t at = 0;
 
-	if (key_finds(x->f, x->t))
+	if (gw_pkey_finds_children(x->f, x->t))
 		return true;
 	while ((i = cl_index_each(x->ch->catalog, x->t->id, &at)))
-		if (finds(x->f, i) && stays(x, i) && !is_too_strict(x, i))
+		if (gw_index_finds_children(x->f, i) && stays(x, i) &&
+		    !is_too_strict(x, i))
 			return true;
 	return false;
 }
@@ -460,42 +442,6 @@ make_index(struct making *x)
 	    gw_columns_name(x->ch->own, x->def->columns, n), "fkey_idx", NULL);
 	gw_index_add(x->ch, x->t, &i);
 	x->f->index = i.id;
-}
-
-/* Another foreign key may have got no index because this one was there. */
-static bool
-hand_over(struct gw_change *ch, const struct cl_index *i)
-{
-	const struct cl_table *t = cl_catalog_table(ch->catalog, i->table);
-	const struct cl_foreign *f;
-	size_t at = 0;
-
-	while ((f = cl_foreign_of(ch->catalog, i->table, &at))) {
-		const struct cl_object *o =
-		    cl_ddl_find(ch->ddl, CL_FOREIGN, f->id);
-		struct cl_object heir;
-
-		if (!o || !finds(f, i) || key_finds(f, t) ||
-		    cl_ddl_find(ch->ddl, CL_INDEX, o->u.foreign.index))
-			continue;
-		heir = *o;
-		heir.u.foreign.index = i->id;
-		cl_ddl_replace(ch->ddl, &heir);
-		return true;
-	}
-	return false;
-}
-
-void
-gw_foreign_drop(struct gw_change *ch, uint32_t id)
-{
-	const struct cl_object *f = cl_ddl_find(ch->ddl, CL_FOREIGN, id), *i;
-
-	ASSERT(f);
-	i = cl_ddl_find(ch->ddl, CL_INDEX, f->u.foreign.index);
-	cl_ddl_drop(ch->ddl, CL_FOREIGN, id);
-	if (i && !hand_over(ch, &i->u.index))
-		cl_ddl_drop(ch->ddl, CL_INDEX, i->id);
 }
 
 /* ---- all of it ---- */

@@ -1,11 +1,11 @@
 /* Tables: creating them. */
 #include "cluster/oid.h"
-#include "gateway/commands/cluster/placing.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/placing.h"
 #include "gateway/schema/presplit.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/worker/worker.h"

@@ -11,21 +11,6 @@
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
 
-struct err *
-gw_row_type_name_free(struct gw_change *ch, uint32_t schema, struct str name)
-{
-	uint32_t taken = sql_type_in_schema(ch->catalog, schema, name);
-
-	if (!taken)
-		return NULL;
-	if (ex_type_kind(taken) == EX_KIND_COMPOSITE)
-		return gw_taken_error(ch, name);
-	return err_hint(ERR(ch->arena, ERRCODE_DUPLICATE_OBJECT,
-			    "type \"%.*s\" already exists", STR_FMT(name)),
-	    "A relation has an associated type of the same name, so you must "
-	    "use a name that doesn't conflict with any existing type.");
-}
-
 static struct err *
 view_name_free(struct gw_change *ch, uint32_t schema, struct str name)
 {

@@ -1,12 +1,11 @@
 /* Where tables have their copies: placements, and what moves them. */
 #include "cluster/loss.h"
-#include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/ddl_int.h"
 
 #include "base/mutate.h"
 #include "cluster/adoption.h"
 #include "cluster/carriers.h"
-#include "gateway/commands/cluster/placing.h"
+#include "gateway/schema/placing.h"
 #include "gateway/system/skaidb/transition.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
@@ -25,6 +24,21 @@ gw_member_find(const struct cl_catalog *c, struct str ref)
 	if (str_u64(ref, &id) && id <= UINT32_MAX)
 		return cl_find(c, CL_MEMBER, (uint32_t)id);
 	return cl_find_name(c, CL_MEMBER, 0, ref);
+}
+
+struct err *
+gw_member_unknown(struct gw_change *ch, struct str ref)
+{
+	return err_hint(ERR(ch->arena, ERRCODE_UNDEFINED_OBJECT,
+			    "node \"%.*s\" does not exist", STR_FMT(ref)),
+	    "SHOW CLUSTER lists the nodes' aliases and ids.");
+}
+
+struct err *
+gw_member_leaves(struct gw_change *ch, const struct cl_object *member)
+{
+	return ERR(ch->arena, ERRCODE_OBJECT_IN_USE,
+	    "node \"%.*s\" is being removed", STR_FMT(member->u.member.alias));
 }
 
 /* Names are of the moment: the placement has ids. */

@@ -1,7 +1,6 @@
-#include "gateway/commands/cluster/placing.h"
+#include "gateway/schema/placing.h"
 
 #include "cluster/zones.h"
-#include "gateway/commands/command.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/worker/worker.h"
 
@@ -55,24 +54,6 @@ gw_placing_check_zones(
 			STR_FMT(how->leader_zone)),
 		    "Change both options together, or reset one of them.");
 	return NULL;
-}
-
-struct err *
-gw_placing_check_restored(struct gw_portal *p, const struct cl_catalog *c,
-    struct str table, struct str zones)
-{
-	const char *consent = gw_setting_get(
-	    gw_session_settings(p->session), "skaidb.restore_outside_zones");
-
-	if (!cl_zones_are_elsewhere(c, zones) || strcmp(consent, "on") == 0)
-		return NULL;
-	zones = cl_zones_text(p->arena, zones);
-	return err_hint(
-	    ERR(p->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
-		"table \"%.*s\" would be restored outside its zones (%.*s)",
-		STR_FMT(table), STR_FMT(zones)),
-	    "Add a node to those zones, or SET skaidb.restore_outside_zones = "
-	    "on.");
 }
 
 static void

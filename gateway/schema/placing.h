@@ -1,6 +1,6 @@
 /* Whether the cluster's zones can satisfy a table's placement options. */
-#ifndef GATEWAY_COMMANDS_CLUSTER_PLACING_H
-#define GATEWAY_COMMANDS_CLUSTER_PLACING_H
+#ifndef GATEWAY_SCHEMA_PLACING_H
+#define GATEWAY_SCHEMA_PLACING_H
 
 #include "gateway/schema/table_options.h"
 
@@ -8,11 +8,6 @@
  * inherited names a zone without a usable node. */
 struct err *gw_placing_check_zones(
     struct arena *a, const struct cl_catalog *c, const struct gw_placing *how);
-/* For the zones of a table from a backup or a dump: fails if the table would go
- * to other zones, unless the session has consented. */
-struct gw_portal;
-struct err *gw_placing_check_restored(struct gw_portal *p,
-    const struct cl_catalog *c, struct str table, struct str zones);
 /* Warns the client of zone options that the present nodes cannot satisfy. */
 void gw_placing_warn(struct gw_stmt *s, struct arena *a, struct str table,
     const struct gw_placing *how);

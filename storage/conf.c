@@ -10,7 +10,7 @@
 #include "storage/engine/sizing.h"
 #include "storage/member/restore_options.h"
 #include "storage/node.h"
-#include "storage/recover/options.h"
+#include "storage/recover_option.h"
 #include "storage/settings.h"
 
 const struct conf_item st_conf_items[] = {

@@ -15,7 +15,7 @@
 #include "storage/member/readiness.h"
 #include "storage/member/restore_options.h"
 #include "storage/node.h"
-#include "storage/recover/options.h"
+#include "storage/recover_option.h"
 #include "storage/settings.h"
 #include "storage/status.h"
 

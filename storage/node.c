@@ -23,7 +23,6 @@
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
 #include "storage/member/rebuild.h"
-#include "storage/member/restore.h"
 #include "storage/member/roll_call.h"
 #include "storage/member/seeds.h"
 #include "storage/member/successor.h"
@@ -45,8 +44,8 @@
 #include "storage/raft/link.h"
 #include "storage/raft/log.h"
 #include "storage/raft/riders.h"
+#include "storage/read/read.h"
 #include "storage/read/snapshot.h"
-#include "storage/recover/recover.h"
 #include "storage/recover/saved_catalog.h"
 #include "storage/recover/survivor.h"
 #include "storage/relay.h"
@@ -63,6 +62,7 @@
 #include "storage/runtime/identity.h"
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
+#include "storage/serve.h"
 #include "storage/settings.h"
 #include "storage/sweep.h"
 #include "storage/tasks.h"
@@ -85,7 +85,7 @@
  *
  * The start fiber waits in STARTING for the engine, for peers and for the
  * catalog; the drain fiber waits in DRAINING for requests to end. */
-void
+static void
 st_node_move(struct st_node *n, enum st_node_state to)
 {
 	static const bool allowed[5][5] = {
@@ -102,92 +102,6 @@ st_node_move(struct st_node *n, enum st_node_state to)
 	    (int)n->state, (int)to, n->id.member);
 	n->state = to;
 	cond_broadcast(&n->wakeup);
-}
-
-/* ---- shared helpers ---- */
-
-struct st_scratch *
-st_scratch_new(struct st_node *n, const char *name)
-{
-	struct arena *a = arena_new(NULL, name);
-	struct st_scratch *s = NEW(a, struct st_scratch);
-
-	s->arena = a;
-	arena_limit(a, n->conf.request_memory);
-	list_push(&n->scratches, &s->link);
-	return s;
-}
-
-void
-st_scratch_free(struct st_scratch *s)
-{
-	list_del(&s->link);
-	arena_free(s->arena);
-}
-
-static void
-free_scratches_ev(void *arg)
-{
-	struct st_node *n = arg;
-
-	while (!list_empty(&n->scratches))
-		st_scratch_free(
-		    LIST_ENTRY(n->scratches.next, struct st_scratch, link));
-}
-
-cl_stamp
-st_now(const struct st_node *n)
-{
-	cl_stamp wall = CL_STAMP_OF_MS(st_wall_ms(n));
-
-	return wall > n->clock.c.last ? wall : n->clock.c.last;
-}
-
-uint64_t
-st_mono_of(const struct st_node *n, cl_stamp deadline)
-{
-	uint64_t now = world_mono_us(n->world);
-	uint64_t ms = CL_STAMP_MS(deadline), now_ms = CL_STAMP_MS(st_now(n));
-	uint64_t most = n->conf.retry_window_us;
-
-	if (ms <= now_ms)
-		return now;
-	return (ms - now_ms) >= most / 1000 ? now + most
-					    : now + (ms - now_ms) * 1000;
-}
-
-void
-st_background(
-    struct st_node *n, const char *name, void (*fn)(void *arg), void *arg)
-{
-	n->n_fibers++;
-	fiber_spawn(n->world, name, FIBER_STACK_NODE, fn, arg);
-}
-
-void
-st_background_end(struct st_node *n)
-{
-	ASSERT(n->n_fibers > 0);
-	if (--n->n_fibers == 0)
-		cond_broadcast(&n->idle);
-}
-
-void
-st_rest_until(struct st_node *n, uint64_t until_us)
-{
-	while (n->state <= ST_NODE_SERVING &&
-	       cond_wait(&n->wakeup, until_us) == WAKE_EVENT)
-		continue;
-}
-
-bool
-st_rest_while(struct st_node *n, uint64_t until_us, const uint64_t *option,
-    uint64_t value)
-{
-	while (n->state <= ST_NODE_SERVING && *option == value &&
-	       cond_wait(&n->wakeup, until_us) == WAKE_EVENT)
-		continue;
-	return *option == value;
 }
 
 /* ---- starting ---- */
@@ -500,6 +414,16 @@ start_fiber(void *arg)
 }
 
 static void
+free_scratches_ev(void *arg)
+{
+	struct st_node *n = arg;
+
+	while (!list_empty(&n->scratches))
+		st_scratch_free(
+		    LIST_ENTRY(n->scratches.next, struct st_scratch, link));
+}
+
+static void
 init_node(struct st_node *n)
 {
 	struct world *w = n->world;
@@ -537,52 +461,11 @@ init_node(struct st_node *n)
 	st_tasks_init(n);
 }
 
-struct listener {
-	struct list link;
-	struct net_listener *net;
+static const struct st_hooks hooks = {
+    .serve = st_serve,
+    .stop = st_node_stop,
+    .read_locked = st_read_locked,
 };
-
-struct err *
-st_node_listen(struct st_node *n, struct arena *a)
-{
-	char *list = arena_strdup(n->arena, n->conf.listen), *save = NULL;
-
-	for (char *s = strtok_r(list, ", ", &save); s;
-	     s = strtok_r(NULL, ", ", &save)) {
-		struct listener *l = NEW(n->arena, struct listener);
-
-		TRY(net_listen(n->world, a, s, st_conn_accept_ev, n, &l->net));
-		list_push(&n->listeners, &l->link);
-		LOG(n->world, LOG_INFO, "node", "listen", "addr=%s", s);
-	}
-	return NULL;
-}
-
-void
-st_node_unlisten(struct st_node *n)
-{
-	struct list *at;
-
-	while ((at = list_pop(&n->listeners)))
-		net_unlisten(
-		    n->world, LIST_ENTRY(at, struct listener, link)->net);
-}
-
-struct engine_config
-st_engine_config(const struct st_conf *conf)
-{
-	return (struct engine_config){.dir = conf->dir,
-	    .cache_bytes = conf->cache_bytes,
-	    .scan_cache_bytes = conf->scan_cache_bytes,
-	    .log_file_bytes = conf->log_file_bytes,
-	    .checkpoint_log_bytes = conf->checkpoint_log_bytes,
-	    .disk_reserve = conf->disk_reserve,
-	    .threads = conf->engine_threads,
-	    .reader_threads = conf->reader_threads,
-	    .full_pages = conf->full_pages,
-	    .inline_reads = conf->inline_reads,
-	    .inline_writes = conf->inline_writes};
-}
 
 struct st_node *
 st_node_new(struct world *w, const struct st_conf *conf)
@@ -594,6 +477,7 @@ st_node_new(struct world *w, const struct st_conf *conf)
 	n->world = w;
 	n->arena = arena;
 	n->conf = *conf;
+	n->hooks = &hooks;
 	n->mirrored.holds = true;
 	init_node(n);
 	return n;

@@ -199,6 +199,8 @@ struct st_events {
 struct err *st_node_start(struct world *w, struct arena *a,
     const struct st_conf *conf, const struct st_events *ev,
     struct st_node **out);
+/* A node that has no engine and does not listen, but can call others. */
+struct st_node *st_node_new(struct world *w, const struct st_conf *conf);
 /* Drains: refuses new requests, finishes those in flight (at most drain_us),
  * flushes, closes the engine, then events.stopped. Idempotent. */
 void st_node_stop(struct st_node *n);

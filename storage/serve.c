@@ -1,4 +1,5 @@
 /* The table of requests: what runs for each kind of message. */
+#include "storage/serve.h"
 #include "base/log.h"
 #include "base/metrics.h"
 #include "cluster/secret_list.h"
@@ -897,123 +898,120 @@ serve_txn_abort(struct st_request *r, void *msg)
 	return NULL;
 }
 
-static const struct {
-	uint16_t kind;
-	struct err *(*serve)(struct st_request *r, void *msg);
-} requests[] = {
-    {CL_MSG_PROPOSE, serve_propose},
-    {CL_MSG_CHANGE_ROW, serve_change_row},
-    {CL_MSG_DRAW, serve_draw},
-    {CL_MSG_READ, st_serve_read},
-    {CL_MSG_SCAN, st_serve_scan},
-    {CL_MSG_SCAN_MORE, st_serve_scan_more},
-    {CL_MSG_SCAN_INDEX, st_serve_scan_index},
-    {CL_MSG_SCAN_AMONG, st_serve_scan_among},
-    {CL_MSG_SCAN_PLAN, st_serve_scan_plan},
-    {CL_MSG_SCAN_TERMS, st_serve_scan_terms},
-    {CL_MSG_READ_WITHIN, st_serve_within},
-    {CL_MSG_NEWEST_GET, serve_newest},
-    {CL_MSG_HOLD, serve_hold},
-    {CL_MSG_HOLDS_GET, serve_holds},
-    {CL_MSG_CATALOG_GET, serve_catalog},
-    {CL_MSG_RELAY_POLL, st_relay_poll},
-    {CL_MSG_RELAY_SEND, st_relay_send},
-    {CL_MSG_COUNTS_GET, serve_counts},
-    {CL_MSG_STATUS_GET, serve_status},
-    {CL_MSG_OPTIONS_GET, st_settings_serve},
-    {CL_MSG_SECRETS_GET, serve_secrets},
-    {CL_MSG_MEMBER_GET, serve_member},
-    {CL_MSG_GROUPS_GET, serve_groups},
-    {CL_MSG_HEALTH_GET, serve_health},
-    {CL_MSG_REMNANTS_GET, serve_remnants},
-    {CL_MSG_TXNS_GET, serve_txns},
-    {CL_MSG_LOCKS_GET, serve_locks},
-    {CL_MSG_LINKS_GET, st_links_serve},
-    {CL_MSG_SAMPLE_GET, st_sample_serve},
-    {CL_MSG_ANALYSES_GET, st_analyses_get},
-    {CL_MSG_ANALYSIS_PUT, st_analyses_put},
-    {CL_MSG_COUNTERS_PUT, st_tallies_put},
-    {CL_MSG_MINUTES_ADD, st_minutes_add},
-    {CL_MSG_MINUTES_GET, st_minutes_get},
-    {CL_MSG_PING, serve_ping},
-    {CL_MSG_JOIN, serve_join},
-    {CL_MSG_ADDRESSES_GET, st_addresses_serve},
-    {CL_MSG_INVITE, serve_invite},
-    {CL_MSG_CONSENT_GET, st_consent_serve},
-    {CL_MSG_VOTE, serve_vote},
-    {CL_MSG_CANVASS, serve_canvass},
-    {CL_MSG_LOG_END_GET, serve_log_end_get},
-    {CL_MSG_LEAD, serve_lead},
-    {CL_MSG_APPEND, serve_append},
-    {CL_MSG_BEAT, serve_beat},
-    {CL_MSG_FORWARD, st_forward_serve},
-    {CL_MSG_CALLBACK, st_callback_serve},
-    {CL_MSG_PROBLEMS_GET, st_problems_serve},
-    {CL_MSG_PROBE, st_delay_serve_probe},
-    {CL_MSG_RESYNC_GET, serve_resync_get},
-    {CL_MSG_HISTORY_GET, serve_history_get},
-    {CL_MSG_LOWEST_HOLD_GET, serve_lowest_hold},
-    {CL_MSG_EXPIRY_GET, serve_expiry},
-    {CL_MSG_STEPS_GET, st_time_serve_steps},
-    {CL_MSG_FOLLOWER_SCAN, st_serve_follower_scan},
-    {CL_MSG_CHANGED_GET, st_changed_tables_serve},
-    {CL_MSG_PAST_DROPS_GET, serve_past_drops},
-    {CL_MSG_DIGEST_GET, serve_digest_get},
-    {CL_MSG_VALUES_GET, serve_values_get},
-    {CL_MSG_REPLICA_SIZE_GET, st_shed_serve_size},
-    {CL_MSG_RESYNC_ASK, serve_resync_ask},
-    {CL_MSG_REPAIR, serve_repair},
-    {CL_MSG_PAGES_CHECK, st_pages_serve},
-    {CL_MSG_INDEX_CHECK, st_index_check_serve},
-    {CL_MSG_TASK_PAGE, st_task_serve},
-    {CL_MSG_EXCHANGE_HOLD, st_exchange_serve_hold},
-    {CL_MSG_EXCHANGE_PUT, st_exchange_serve_put},
-    {CL_MSG_EXCHANGE_RUN, st_exchange_serve_run},
-    {CL_MSG_EXCHANGE_GET, st_exchange_serve_get},
-    {CL_MSG_BACKFILL_GET, st_backfill_serve},
-    {CL_MSG_REJOIN, st_rejoin_serve},
-    {CL_MSG_REDUNDANCY_CHECK, st_redundancy_serve},
-    {CL_MSG_RECLAIM, serve_reclaim},
-    {CL_MSG_MIRRORED_GET, serve_mirrored},
-    {CL_MSG_COMMITTED_GET, serve_committed},
-    {CL_MSG_INDEX_BUILD, serve_index_build},
-    {CL_MSG_ENTRY_FENCE, serve_entry_fence},
-    {CL_MSG_LAP_CHECK, st_lap_check_serve},
-    {CL_MSG_MOVE, serve_move},
-    {CL_MSG_LEAVE, serve_leave},
-    {CL_MSG_SPLIT, serve_split},
-    {CL_MSG_SHARD_STATS_GET, serve_shard_stats},
-    {CL_MSG_SHARD_CUTS_GET, serve_shard_cuts},
-    {CL_MSG_SPLIT_WANTED, serve_split_wanted},
-    {CL_MSG_ADOPT, serve_adopt},
-    {CL_MSG_RETIRE, serve_retire},
-    {CL_MSG_BATCH, serve_batch},
-    {CL_MSG_COMMIT, serve_commit},
-    {CL_MSG_PREPARE, serve_prepare},
-    {CL_MSG_PRECOMPUTE, serve_precompute},
-    {CL_MSG_RULES_COMPILE, serve_rules},
-    {CL_MSG_RESOLVE, serve_resolve},
-    {CL_MSG_RESOLVE_ALL, serve_resolve_all},
-    {CL_MSG_OUTCOME_GET, serve_outcome},
-    {CL_MSG_LOCK, serve_lock},
-    {CL_MSG_LOCK_ALL, serve_lock_all},
-    {CL_MSG_WATCH, serve_watch},
-    {CL_MSG_KEY_LEASE, serve_key_lease},
-    {CL_MSG_CONFLICTS_GET, serve_conflicts},
-    {CL_MSG_UNLOCK, serve_unlock},
-    {CL_MSG_ROW_LOCKS_GET, st_row_locks_serve},
-    {CL_MSG_ROW_LOCKS_OFFER, st_row_locks_offer_serve},
-    {CL_MSG_WAITS_GET, serve_waits},
-    {CL_MSG_WAIT_LIST_GET, serve_wait_list},
-    {CL_MSG_WAITS_END, serve_waits_end},
-    {CL_MSG_OBJECTS_LOCK, serve_objects_lock},
-    {CL_MSG_TABLE_LOCK, serve_table_lock},
-    {CL_MSG_BARRIERS_GET, serve_barriers},
-    {CL_MSG_READ_AS, st_serve_read_as},
-    {CL_MSG_LOCK_LIST_GET, serve_lock_list},
-    {CL_MSG_TXN_OPEN, serve_txn_open},
-    {CL_MSG_TXN_COMMIT, serve_txn_commit},
-    {CL_MSG_TXN_ABORT, serve_txn_abort},
+static st_handler *const requests[] = {
+    [CL_MSG_PROPOSE] = serve_propose,
+    [CL_MSG_CHANGE_ROW] = serve_change_row,
+    [CL_MSG_DRAW] = serve_draw,
+    [CL_MSG_READ] = st_serve_read,
+    [CL_MSG_SCAN] = st_serve_scan,
+    [CL_MSG_SCAN_MORE] = st_serve_scan_more,
+    [CL_MSG_SCAN_INDEX] = st_serve_scan_index,
+    [CL_MSG_SCAN_AMONG] = st_serve_scan_among,
+    [CL_MSG_SCAN_PLAN] = st_serve_scan_plan,
+    [CL_MSG_SCAN_TERMS] = st_serve_scan_terms,
+    [CL_MSG_READ_WITHIN] = st_serve_within,
+    [CL_MSG_NEWEST_GET] = serve_newest,
+    [CL_MSG_HOLD] = serve_hold,
+    [CL_MSG_HOLDS_GET] = serve_holds,
+    [CL_MSG_CATALOG_GET] = serve_catalog,
+    [CL_MSG_RELAY_POLL] = st_relay_poll,
+    [CL_MSG_RELAY_SEND] = st_relay_send,
+    [CL_MSG_COUNTS_GET] = serve_counts,
+    [CL_MSG_STATUS_GET] = serve_status,
+    [CL_MSG_OPTIONS_GET] = st_settings_serve,
+    [CL_MSG_SECRETS_GET] = serve_secrets,
+    [CL_MSG_MEMBER_GET] = serve_member,
+    [CL_MSG_GROUPS_GET] = serve_groups,
+    [CL_MSG_HEALTH_GET] = serve_health,
+    [CL_MSG_REMNANTS_GET] = serve_remnants,
+    [CL_MSG_TXNS_GET] = serve_txns,
+    [CL_MSG_LOCKS_GET] = serve_locks,
+    [CL_MSG_LINKS_GET] = st_links_serve,
+    [CL_MSG_SAMPLE_GET] = st_sample_serve,
+    [CL_MSG_ANALYSES_GET] = st_analyses_get,
+    [CL_MSG_ANALYSIS_PUT] = st_analyses_put,
+    [CL_MSG_COUNTERS_PUT] = st_tallies_put,
+    [CL_MSG_MINUTES_ADD] = st_minutes_add,
+    [CL_MSG_MINUTES_GET] = st_minutes_get,
+    [CL_MSG_PING] = serve_ping,
+    [CL_MSG_JOIN] = serve_join,
+    [CL_MSG_ADDRESSES_GET] = st_addresses_serve,
+    [CL_MSG_INVITE] = serve_invite,
+    [CL_MSG_CONSENT_GET] = st_consent_serve,
+    [CL_MSG_VOTE] = serve_vote,
+    [CL_MSG_CANVASS] = serve_canvass,
+    [CL_MSG_LOG_END_GET] = serve_log_end_get,
+    [CL_MSG_LEAD] = serve_lead,
+    [CL_MSG_APPEND] = serve_append,
+    [CL_MSG_BEAT] = serve_beat,
+    [CL_MSG_FORWARD] = st_forward_serve,
+    [CL_MSG_CALLBACK] = st_callback_serve,
+    [CL_MSG_PROBLEMS_GET] = st_problems_serve,
+    [CL_MSG_PROBE] = st_delay_serve_probe,
+    [CL_MSG_RESYNC_GET] = serve_resync_get,
+    [CL_MSG_HISTORY_GET] = serve_history_get,
+    [CL_MSG_LOWEST_HOLD_GET] = serve_lowest_hold,
+    [CL_MSG_EXPIRY_GET] = serve_expiry,
+    [CL_MSG_STEPS_GET] = st_time_serve_steps,
+    [CL_MSG_FOLLOWER_SCAN] = st_serve_follower_scan,
+    [CL_MSG_CHANGED_GET] = st_changed_tables_serve,
+    [CL_MSG_PAST_DROPS_GET] = serve_past_drops,
+    [CL_MSG_DIGEST_GET] = serve_digest_get,
+    [CL_MSG_VALUES_GET] = serve_values_get,
+    [CL_MSG_REPLICA_SIZE_GET] = st_shed_serve_size,
+    [CL_MSG_RESYNC_ASK] = serve_resync_ask,
+    [CL_MSG_REPAIR] = serve_repair,
+    [CL_MSG_PAGES_CHECK] = st_pages_serve,
+    [CL_MSG_INDEX_CHECK] = st_index_check_serve,
+    [CL_MSG_TASK_PAGE] = st_task_serve,
+    [CL_MSG_EXCHANGE_HOLD] = st_exchange_serve_hold,
+    [CL_MSG_EXCHANGE_PUT] = st_exchange_serve_put,
+    [CL_MSG_EXCHANGE_RUN] = st_exchange_serve_run,
+    [CL_MSG_EXCHANGE_GET] = st_exchange_serve_get,
+    [CL_MSG_BACKFILL_GET] = st_backfill_serve,
+    [CL_MSG_REJOIN] = st_rejoin_serve,
+    [CL_MSG_REDUNDANCY_CHECK] = st_redundancy_serve,
+    [CL_MSG_RECLAIM] = serve_reclaim,
+    [CL_MSG_MIRRORED_GET] = serve_mirrored,
+    [CL_MSG_COMMITTED_GET] = serve_committed,
+    [CL_MSG_INDEX_BUILD] = serve_index_build,
+    [CL_MSG_ENTRY_FENCE] = serve_entry_fence,
+    [CL_MSG_LAP_CHECK] = st_lap_check_serve,
+    [CL_MSG_MOVE] = serve_move,
+    [CL_MSG_LEAVE] = serve_leave,
+    [CL_MSG_SPLIT] = serve_split,
+    [CL_MSG_SHARD_STATS_GET] = serve_shard_stats,
+    [CL_MSG_SHARD_CUTS_GET] = serve_shard_cuts,
+    [CL_MSG_SPLIT_WANTED] = serve_split_wanted,
+    [CL_MSG_ADOPT] = serve_adopt,
+    [CL_MSG_RETIRE] = serve_retire,
+    [CL_MSG_BATCH] = serve_batch,
+    [CL_MSG_COMMIT] = serve_commit,
+    [CL_MSG_PREPARE] = serve_prepare,
+    [CL_MSG_PRECOMPUTE] = serve_precompute,
+    [CL_MSG_RULES_COMPILE] = serve_rules,
+    [CL_MSG_RESOLVE] = serve_resolve,
+    [CL_MSG_RESOLVE_ALL] = serve_resolve_all,
+    [CL_MSG_OUTCOME_GET] = serve_outcome,
+    [CL_MSG_LOCK] = serve_lock,
+    [CL_MSG_LOCK_ALL] = serve_lock_all,
+    [CL_MSG_WATCH] = serve_watch,
+    [CL_MSG_KEY_LEASE] = serve_key_lease,
+    [CL_MSG_CONFLICTS_GET] = serve_conflicts,
+    [CL_MSG_UNLOCK] = serve_unlock,
+    [CL_MSG_ROW_LOCKS_GET] = st_row_locks_serve,
+    [CL_MSG_ROW_LOCKS_OFFER] = st_row_locks_offer_serve,
+    [CL_MSG_WAITS_GET] = serve_waits,
+    [CL_MSG_WAIT_LIST_GET] = serve_wait_list,
+    [CL_MSG_WAITS_END] = serve_waits_end,
+    [CL_MSG_OBJECTS_LOCK] = serve_objects_lock,
+    [CL_MSG_TABLE_LOCK] = serve_table_lock,
+    [CL_MSG_BARRIERS_GET] = serve_barriers,
+    [CL_MSG_READ_AS] = st_serve_read_as,
+    [CL_MSG_LOCK_LIST_GET] = serve_lock_list,
+    [CL_MSG_TXN_OPEN] = serve_txn_open,
+    [CL_MSG_TXN_COMMIT] = serve_txn_commit,
+    [CL_MSG_TXN_ABORT] = serve_txn_abort,
 };
 
 /* A node that waits for a cluster serves only the request that brings one. */
@@ -1026,32 +1024,24 @@ comes_too_early(const struct st_node *n, uint16_t kind)
 	       kind != CL_MSG_CONSENT_GET;
 }
 
-st_handler *
-st_handler_of(uint16_t kind)
-{
-	for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++)
-		if (requests[i].kind == kind)
-			return requests[i].serve;
-	return NULL;
-}
-
 static struct err *
 dispatch(struct st_request *r)
 {
+	const uint16_t kind = r->frame.kind;
+
 	if (r->node->conf.offer)
 		return st_offer_serve(r);
-	if (comes_too_early(r->node, r->frame.kind))
+	if (comes_too_early(r->node, kind))
 		return ERR(r->arena, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node is not yet part of a cluster");
 	TRY(st_sickness_admit(r));
 	TRY(st_id_reuse_admit(r));
-	if (!r->handler)
+	if (kind >= sizeof requests / sizeof *requests || !requests[kind])
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
-		    "message of kind %u is no request", r->frame.kind);
+		    "message of kind %u is no request", kind);
 	if (!r->msg)
-		TRY(cl_msg_decode(
-		    r->arena, r->frame.kind, r->frame.body, &r->msg));
-	return st_yield_serve(r, r->msg, r->handler);
+		TRY(cl_msg_decode(r->arena, kind, r->frame.body, &r->msg));
+	return st_yield_serve(r, r->msg, requests[kind]);
 }
 
 /* A request that is malformed costs its sender the connection: what else it

@@ -287,7 +287,8 @@ recover(struct rig *rig)
 	add_catalog(rig->arena);
 	for (struct cur c = cur_of(fuzz.input); cur_ok(&c) && c.left;)
 		change(&c);
-	if (!st_recovery_open(rig->world, rig->arena, &fuzz.conf, "0,1", &r))
+	if (!st_recovery_open(
+		st_node_new(rig->world, &fuzz.conf), rig->arena, "0,1", &r))
 		rows = merge(r);
 	/* One byte changes nothing. */
 	ASSERT(fuzz.input.len > 1 ||

@@ -454,7 +454,7 @@ recover(struct spare *s, const struct st_conf *conf, struct buf *report,
 		buf_printf(&list, "%s:7433,", sim_host_name(d->spares[i].host));
 	ASSERT(!st_restore_nodes_parse(
 	    w->arena, conf, "the list", buf_cstr(&list), nodes));
-	TRY(st_recovery_open(w, w->arena, conf, d->survivors, r));
+	TRY(st_recovery_open(st_node_new(w, conf), w->arena, d->survivors, r));
 	st_recovery_share(*r, nodes);
 	(void)st_recovery_report(*r, report);
 	if (digest(s) != before)

@@ -62,7 +62,4 @@ struct err *st_restore_rows(struct world *w, struct arena *a,
     const struct st_conf *conf, const struct st_restore_input *in,
     st_bulk_opener *open_bulk);
 
-/* The engine's settings, for a restore and for the node (node.c). */
-struct engine_config st_engine_config(const struct st_conf *conf);
-
 #endif

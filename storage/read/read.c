@@ -242,18 +242,8 @@ add_occupants(const struct st_read_ask *ask, const struct read_job *j,
 			out->occupants[i].occupant = CL_OCCUPANT_OTHER;
 }
 
-struct err *
-st_read(const struct st_read_ask *ask, struct cl_rows *out)
-{
-	if (ask->m->n_since && ask->m->n_since != ask->m->n_points)
-		return ERR(ask->arena, ERRCODE_PROTOCOL_VIOLATION,
-		    "malformed read: not one time for each key");
-	st_known_take(ask->node, ask->m->commits, ask->m->n_commits);
-	return st_read_since(ask, NULL, out);
-}
-
-struct err *
-st_read_since(const struct st_read_ask *ask, const struct cl_lock *lock,
+static struct err *
+read_since(const struct st_read_ask *ask, const struct cl_lock *lock,
     struct cl_rows *out)
 {
 	cl_stamp since = lock ? lock->since : 0;
@@ -325,6 +315,28 @@ st_read_since(const struct st_read_ask *ask, const struct cl_lock *lock,
 	return result == ENGINE_CORRUPT && !out->reason
 		   ? st_checksum_error(a)
 		   : st_read_at_follower(ask, &on, &j.as_of, out);
+}
+
+struct err *
+st_read(const struct st_read_ask *ask, struct cl_rows *out)
+{
+	if (ask->m->n_since && ask->m->n_since != ask->m->n_points)
+		return ERR(ask->arena, ERRCODE_PROTOCOL_VIOLATION,
+		    "malformed read: not one time for each key");
+	st_known_take(ask->node, ask->m->commits, ask->m->n_commits);
+	return read_since(ask, NULL, out);
+}
+
+struct err *
+st_read_locked(struct st_node *n, struct arena *a, const struct cl_lock *m,
+    uint64_t catalog, uint64_t deadline_us, struct cl_rows *out)
+{
+	struct cl_read read = {.consistency = CL_QUORUM,
+	    .points = m->points,
+	    .n_points = m->n_points};
+	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
+
+	return read_since(&ask, m, out);
 }
 
 /* ---- counters ---- */

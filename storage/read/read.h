@@ -18,9 +18,10 @@ struct st_read_ask {
 /* In a fiber. Rows come in the order of the points; when they would not fit one
  * frame only the first ones come, and the sender asks for the rest. */
 struct err *st_read(const struct st_read_ask *ask, struct cl_rows *out);
-/* The same for a lock request, which may be NULL. */
-struct err *st_read_since(const struct st_read_ask *ask,
-    const struct cl_lock *lock, struct cl_rows *out);
+/* The same for the points of a lock request. */
+struct err *st_read_locked(struct st_node *n, struct arena *a,
+    const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
+    struct cl_rows *out);
 
 /* The groups of the points, in `a`; fails when a key is of another slot. */
 struct err *st_read_groups(struct arena *a, const struct cl_point *points,

@@ -49,18 +49,18 @@ open_survivors(struct st_recovery *r, struct str list)
 }
 
 struct err *
-st_recovery_open(struct world *w, struct arena *a, const struct st_conf *conf,
-    const char *survivors, struct st_recovery **out)
+st_recovery_open(struct st_node *client, struct arena *a, const char *survivors,
+    struct st_recovery **out)
 {
 	struct st_recovery *r = *out = NEW(a, struct st_recovery);
 
 	*r = (struct st_recovery){.arena = a,
-	    .client = st_node_new(w, conf),
-	    .nodes = st_restore_alone(a, conf),
+	    .client = client,
+	    .nodes = st_restore_alone(a, &client->conf),
 	    .groups = map_new(a),
 	    .counts = map_new(a),
 	    .doubted = map_new(a),
-	    .newest = cl_stamp_of_us(world_wall_us(w))};
+	    .newest = cl_stamp_of_us(world_wall_us(client->world))};
 	r->merge = st_rc_merge_new(r);
 	TRY(open_survivors(r, str_c(survivors)));
 	TRY(st_rc_replicas_load(r));

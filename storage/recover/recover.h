@@ -8,10 +8,10 @@
 struct st_recovery;
 
 /* Opens the survivors, a list of directories and addresses, and decides what to
- * keep. It writes nothing. The caller closes *out even after an error. */
-struct err *st_recovery_open(struct world *w, struct arena *a,
-    const struct st_conf *conf, const char *survivors,
-    struct st_recovery **out);
+ * keep. `client` is from st_node_new. It writes nothing. The caller closes *out
+ * even after an error. */
+struct err *st_recovery_open(struct st_node *client, struct arena *a,
+    const char *survivors, struct st_recovery **out);
 void st_recovery_close(struct st_recovery *r);
 /* Makes the new cluster a separate one, which fences nothing. */
 void st_recovery_fork(struct st_recovery *r);
@@ -28,11 +28,5 @@ const char *st_recovery_report(struct st_recovery *r, struct buf *out);
  * `sequence_gap` values. Appends the findings to `out`. */
 struct err *st_recovery_run(struct st_recovery *r, st_bulk_opener *open_bulk,
     uint64_t sequence_gap, struct buf *out);
-
-/* A node that has no engine and does not listen, but can call others (node.c).
- */
-struct st_node *st_node_new(struct world *w, const struct st_conf *conf);
-struct err *st_node_listen(struct st_node *n, struct arena *a);
-void st_node_unlisten(struct st_node *n);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "storage/recover/recover.h"
+#include "storage/runtime/conn.h"
 
 #define POLL_US   1000000u /* how long a request waits for a round */
 #define CALL_US   60000000u

@@ -435,7 +435,7 @@ request_fiber(void *arg)
 	struct st_conn *c = r->conn;
 	struct st_node *n = r->node;
 
-	st_serve(r);
+	n->hooks->serve(r);
 	arena_free(r->arena);
 	ASSERT(c->magic == CONN_MAGIC && c->n_requests > 0);
 	c->n_requests--;
@@ -446,7 +446,7 @@ request_fiber(void *arg)
 		cond_broadcast(&n->idle);
 }
 
-/* The request has its frame and its handler, in a root arena. */
+/* The request has its frame, in a root arena. */
 static void
 start_request(struct st_conn *c, struct st_request *r)
 {
@@ -475,7 +475,6 @@ st_request_unpack(struct st_request *r, const struct cl_request *one)
 	inner->frame.request = one->id;
 	inner->frame.kind = one->kind;
 	inner->frame.body = arena_str(a, one->body);
-	inner->handler = st_handler_of(one->kind);
 	start_request(r->conn, inner);
 }
 
@@ -520,7 +519,6 @@ decode_request(struct arena *a, struct str bytes)
 
 	r->arena = a;
 	in->malformed = st_frame_decode(a, bytes, &r->frame, &r->msg);
-	r->handler = st_handler_of(r->frame.kind);
 	return in;
 }
 
@@ -615,8 +613,8 @@ accept_conn(struct st_node *n, struct net_conn *net)
 	return c;
 }
 
-void
-st_conn_accept_ev(void *owner, struct net_conn *net)
+static void
+accept_ev(void *owner, struct net_conn *net)
 {
 	(void)accept_conn(TAKE(struct st_node, owner, ST_NODE_MAGIC), net);
 }
@@ -812,4 +810,35 @@ st_conn_forward(
 		: st_forward_open(c->forward, r->arena, addr, unreachable));
 	st_reply(r, CL_MSG_PONG, &(struct cl_pong){0});
 	return NULL;
+}
+
+struct listener {
+	struct list link;
+	struct net_listener *net;
+};
+
+struct err *
+st_node_listen(struct st_node *n, struct arena *a)
+{
+	char *list = arena_strdup(n->arena, n->conf.listen), *save = NULL;
+
+	for (char *s = strtok_r(list, ", ", &save); s;
+	     s = strtok_r(NULL, ", ", &save)) {
+		struct listener *l = NEW(n->arena, struct listener);
+
+		TRY(net_listen(n->world, a, s, accept_ev, n, &l->net));
+		list_push(&n->listeners, &l->link);
+		LOG(n->world, LOG_INFO, "node", "listen", "addr=%s", s);
+	}
+	return NULL;
+}
+
+void
+st_node_unlisten(struct st_node *n)
+{
+	struct list *at;
+
+	while ((at = list_pop(&n->listeners)))
+		net_unlisten(
+		    n->world, LIST_ENTRY(at, struct listener, link)->net);
 }

@@ -29,11 +29,13 @@ struct st_request {
 	uint64_t deadline_us;
 	const struct st_reader *as; /* of READ_WITHIN, or NULL */
 	const uint8_t *session;     /* of READ_AS, or NULL */
-	st_handler *handler;        /* NULL if the frame is no request */
 	void *msg;                  /* NULL until the body is decoded */
 };
 
-void st_conn_accept_ev(void *owner, struct net_conn *c);
+/* Accepts connections at the addresses of conf.listen, until st_node_unlisten.
+ */
+struct err *st_node_listen(struct st_node *n, struct arena *a);
+void st_node_unlisten(struct st_node *n);
 /* Accepts a connection that this node has offered to `member` (callback.h),
  * with the first frame of its user. */
 void st_conn_accept_callback(
@@ -77,10 +79,5 @@ void st_conns_count_keys(const struct st_node *n, struct cl_secret_list *list);
  * `calls_back` and `unreachable` see forward.h. */
 struct err *st_conn_forward(
     struct st_request *r, struct str addr, bool calls_back, bool *unreachable);
-
-/* serve.c: runs the request and answers it. */
-void st_serve(struct st_request *r);
-/* serve.c, on any thread: the handler of a kind of request, or NULL. */
-st_handler *st_handler_of(uint16_t kind);
 
 #endif

@@ -260,5 +260,5 @@ st_life_refused(struct st_node *n, const char *why)
 	    "why=\"%s\"", why);
 	cond_broadcast(&n->catalog.changed);
 	if (n->state == ST_NODE_SERVING)
-		st_node_stop(n);
+		n->hooks->stop(n);
 }

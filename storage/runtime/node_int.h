@@ -13,6 +13,7 @@
 #include "storage/node.h"
 #include "storage/rows/changed.h"
 #include "storage/runtime/audience.h"
+#include "storage/runtime/hooks.h"
 #include "storage/state/ids.h"
 #include "storage/state/timeline.h"
 
@@ -128,6 +129,7 @@ struct st_node {
 	struct arena *arena;
 	struct st_conf conf;
 	struct st_events events;
+	const struct st_hooks *hooks;
 	struct engine *engine;
 	bool closed; /* a stop has closed the engine */
 	struct st_identity id;
@@ -273,8 +275,7 @@ void st_rest_until(struct st_node *n, uint64_t until_us);
 bool st_rest_while(struct st_node *n, uint64_t until_us, const uint64_t *option,
     uint64_t value);
 
-/* Moves to `to` if the graph (node.c) allows it. */
-void st_node_move(struct st_node *n, enum st_node_state to);
+struct engine_config st_engine_config(const struct st_conf *conf);
 
 static inline struct cl_instant
 st_instant(const struct st_node *n)

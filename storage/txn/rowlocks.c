@@ -634,18 +634,6 @@ wait_end(struct st_node *n, const struct cl_lock *m, uint64_t deadline_us)
 							       : until_us;
 }
 
-static struct err *
-only_read(struct st_node *n, struct arena *a, const struct cl_lock *m,
-    uint64_t catalog, uint64_t deadline_us, struct cl_rows *out)
-{
-	struct cl_read read = {.consistency = CL_QUORUM,
-	    .points = m->points,
-	    .n_points = m->n_points};
-	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
-
-	return st_read_since(&ask, m, out);
-}
-
 static struct st_granting
 granting_of(struct st_node *n, struct arena *a, const struct st_holder *h,
     const struct cl_lock *m)
@@ -708,7 +696,7 @@ lock_and_read(struct st_node *n, struct arena *a, struct st_holder *h,
 			  ? CL_REFUSE_CATALOG
 			  : (uint8_t)settle_rows(&granting, a, deadline_us);
 	if (!out->reason)
-		e = only_read(n, a, m, catalog, deadline_us, out);
+		e = n->hooks->read_locked(n, a, m, catalog, deadline_us, out);
 	if (!e && !out->reason) {
 		for (uint32_t i = 0;
 		     h->waits_since_us != earlier_wait && i < out->n_rows; i++)
@@ -746,7 +734,7 @@ look(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	struct cl_lock plain = *m;
 
 	plain.since = 0;
-	TRY(only_read(n, a, &plain, catalog, deadline_us, out));
+	TRY(n->hooks->read_locked(n, a, &plain, catalog, deadline_us, out));
 	for (uint32_t i = 0; i < m->n_points; i++)
 		wanted[i] = i >= out->n_rows || out->rows[i].value.len;
 	return NULL;
@@ -773,7 +761,7 @@ some_rows(struct st_node *n, struct arena *a, struct st_holder *h,
 			some.points[some.n_points++] = m->points[i];
 	memset(out, 0, sizeof *out);
 	TRY(h ? lock_and_read(n, a, h, &some, catalog, deadline_us, out)
-	      : only_read(n, a, &some, catalog, deadline_us, out));
+	      : n->hooks->read_locked(n, a, &some, catalog, deadline_us, out));
 	if (out->reason)
 		return NULL;
 	for (uint32_t i = 0; i < m->n_points; i++, n_rows++) {
@@ -878,8 +866,9 @@ await_holder(struct st_node *n, struct arena *a, struct st_holder *h,
 		    n, h, x, m->waited_us, wait_end(n, m, deadline_us));
 		let_go(n, h, x);
 	}
-	return out->reason ? NULL
-			   : only_read(n, a, m, catalog, deadline_us, out);
+	return out->reason
+		   ? NULL
+		   : n->hooks->read_locked(n, a, m, catalog, deadline_us, out);
 }
 
 /* The leader of a group has its locks. Sets out->reason if this node does not
@@ -1059,7 +1048,8 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 	/* SKIP LOCKED would notice even a brief lock on another session's row.
 	 */
 	if (!e && !out->reason && any_absent) {
-		e = only_read(n, a, &all, catalog, deadline_us, out);
+		e = n->hooks->read_locked(
+		    n, a, &all, catalog, deadline_us, out);
 		if (!e)
 			refuse_present(m, out);
 	}
@@ -1080,7 +1070,8 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 			held[n_held++] = take_alike(
 			    n, escalates ? a : h->arena, h, m, at, &at);
 		if (!settle_rows(&granting, a, deadline_us))
-			e = only_read(n, a, &all, catalog, deadline_us, out);
+			e = n->hooks->read_locked(
+			    n, a, &all, catalog, deadline_us, out);
 	}
 	if (!e)
 		refuse_present(m, out);

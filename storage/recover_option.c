@@ -1,4 +1,4 @@
-#include "storage/recover/options.h"
+#include "storage/recover_option.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -146,7 +146,7 @@ command_fiber(void *arg)
 	struct command *x = arg;
 	struct st_recovery *r;
 
-	x->error = st_recovery_open(x->world, x->arena, &x->conf,
+	x->error = st_recovery_open(st_node_new(x->world, &x->conf), x->arena,
 	    conf_text(x->settings, "recover"), &r);
 	if (conf_bool(x->settings, "fork"))
 		st_recovery_fork(r);

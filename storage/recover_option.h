@@ -1,6 +1,6 @@
 /* The option --recover of skaidb-storage. Real world only. */
-#ifndef STORAGE_RECOVER_OPTIONS_H
-#define STORAGE_RECOVER_OPTIONS_H
+#ifndef STORAGE_RECOVER_OPTION_H
+#define STORAGE_RECOVER_OPTION_H
 
 #include "storage/node.h"
 

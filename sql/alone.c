@@ -47,19 +47,6 @@ sql_eval_argument(struct arena *a, const struct sql_env *env,
 	return eval_as(a, env, e, sql_param_type(p, i), out);
 }
 
-struct err *
-sql_default_value(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, uint32_t column, struct val *out)
-{
-	struct sql_bind b = {.arena = a, .env = env};
-	struct ex_ctx ctx = {.arena = a, .env = env->ex};
-	struct expr *x;
-
-	*out = val_null(t->columns[column].type);
-	TRY(sql_bind_default(&b, t, column, &x));
-	return x ? ex_eval(&ctx, x, out) : NULL;
-}
-
 /* ---- COPY ---- */
 
 static struct err *

@@ -611,17 +611,6 @@ struct sql_cursor {
 	bool done;
 };
 
-struct err *
-sql_plan_root(struct sql_exec *x, struct sql_node **out)
-{
-	const struct sql_plan *p = x->plan;
-
-	TRY(p->change ? sql_change_node(x, p->change, out)
-		      : sql_query_node(x, p->query, out));
-	*out = sql_statement_node(x, *out);
-	return NULL;
-}
-
 static struct err *
 start(struct sql_exec *x, const struct sql_prepared *p, struct sql_node **out)
 {

@@ -1,5 +1,7 @@
 #include "sql/value.h"
 
+#include "sql/sql.h"
+
 bool
 sql_cast(struct arena *a, const struct ex_env *ex, struct val v, uint32_t type,
     struct val *out)
@@ -27,4 +29,23 @@ sql_row_copy(struct arena *a, const struct val *row, uint32_t n)
 	for (uint32_t i = 0; i < n; i++)
 		copy[i] = val_copy(a, row[i]);
 	return copy;
+}
+
+bool
+sql_column_visible(const struct cl_column *c)
+{
+	return !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED));
+}
+
+struct err *
+sql_check_ordered(struct arena *a, uint32_t type)
+{
+	if (ex_type(type) && ex_type(type)->key_enc)
+		return NULL;
+	return err_hint(ERR(a, ERRCODE_UNDEFINED_OBJECT,
+			    "data type %s has no default operator class for "
+			    "access method \"btree\"",
+			    ex_type_format(a, type, -1)),
+	    "You must specify an operator class for the index or define a "
+	    "default operator class for the data type.");
 }

@@ -321,6 +321,30 @@ is_plain_json(const struct sql_expr *e, struct expr *const *args)
 				STR("json"), args[0]->type, &(uint32_t){0})));
 }
 
+static struct err *
+bind_merge_action(
+    struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
+{
+	const struct sql_scope *s = c->scope;
+	struct sql_joining *j;
+
+	while (s && !s->query->merge)
+		s = s->outer;
+	if (!s)
+		return err_at(ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
+				  "MERGE_ACTION() can only be used in the "
+				  "RETURNING list of a MERGE command"),
+		    e->position);
+	j = s->query->merge;
+	if (!j->action_pos)
+		j->action_pos = ++s->query->width;
+	*out = ex_column(c->b->arena, j->action_pos - 1, EX_TEXT, -1);
+	(*out)->position = e->position;
+	if (s != c->scope)
+		*out = sql_capture(c->b, s->exit, *out);
+	return NULL;
+}
+
 struct err *
 sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
     uint32_t n, struct expr **out)
@@ -344,7 +368,7 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		    e->position);
 	if (!n && !call->name.schema &&
 	    strcmp(call->name.name, "merge_action") == 0)
-		return sql_bind_merge_action(c, e, out);
+		return bind_merge_action(c, e, out);
 	if (is_ours(&call->name))
 		return bind_func(c, e, args, n, out);
 	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0)

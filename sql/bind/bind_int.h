@@ -227,6 +227,9 @@ struct err *sql_scope_star(struct sql_ectx *c, const struct sql_expr *e,
     struct sql_out **outs, uint32_t *n, uint32_t *cap);
 
 /* ---- from.c ---- */
+/* A query whose base row is the table's columns, all of them, in order. */
+struct err *sql_query_of_table(struct sql_bind *b, const struct cl_table *t,
+    const char *alias, struct sql_query **out);
 struct err *sql_bind_from(struct sql_bind *b, struct sql_scope *scope,
     struct sql_from *const *from, uint32_t n);
 /* Names of a WITH clause (NULL: none) come into sight; the caller puts b->ctes
@@ -343,9 +346,6 @@ struct err *sql_bind_set(
     struct sql_ectx *c, struct sql_change *ch, const struct sql_assigns *set);
 struct err *sql_bind_returning(struct sql_bind *b, struct sql_change *ch,
     const char *alias, const struct sql_targets *t);
-/* A query whose base row is the table's columns, all of them, in order. */
-struct err *sql_query_of_table(struct sql_bind *b, const struct cl_table *t,
-    const char *alias, struct sql_query **out);
 /* e as the value of a column, in assignment; open tables keep its type. */
 struct err *sql_assign(struct sql_bind *b, const struct cl_table *t,
     uint32_t index, struct expr *e, struct expr **out);

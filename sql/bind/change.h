@@ -65,9 +65,6 @@ struct err *sql_settle_change(struct sql_bind *b, struct sql_change *ch);
 /* ---- bind_merge.c, bind_insert.c, bind_table.c ---- */
 struct err *sql_bind_merge(
     struct sql_bind *b, const struct sql_merge *s, struct sql_change **out);
-/* Binds the call e of merge_action(). */
-struct err *sql_bind_merge_action(
-    struct sql_ectx *c, const struct sql_expr *e, struct expr **out);
 /* Binds the INSERT of a WHEN clause to ch->set. */
 struct err *sql_bind_merge_insert(
     struct sql_ectx *c, const struct sql_when *w, struct sql_change *ch);

@@ -15,12 +15,6 @@
 #include "sql/routine/resolve.h"
 
 bool
-sql_column_visible(const struct cl_column *c)
-{
-	return !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED));
-}
-
-bool
 sql_can_sort(uint32_t type)
 {
 	const struct ex_type *t = ex_type(type);

@@ -140,19 +140,6 @@ sql_plain_elem(struct arena *a, const struct sql_index_elem *el, uint32_t type)
 	return NULL;
 }
 
-struct err *
-sql_check_ordered(struct arena *a, uint32_t type)
-{
-	if (ex_type(type) && ex_type(type)->key_enc)
-		return NULL;
-	return err_hint(ERR(a, ERRCODE_UNDEFINED_OBJECT,
-			    "data type %s has no default operator class for "
-			    "access method \"btree\"",
-			    ex_type_format(a, type, -1)),
-	    "You must specify an operator class for the index or define a "
-	    "default operator class for the data type.");
-}
-
 static struct err *
 method_lacks(const struct indexing *x, const char *feature)
 {

@@ -3,9 +3,11 @@
 #include "sql/exec/build.h"
 
 #include "sql/exec/batch/lookahead.h"
+#include "sql/exec/modify/modify.h"
 #include "sql/exec/nested.h"
 #include "sql/explain/explain_plan.h"
 #include "sql/plan/path.h"
+#include "sql/trigger/instead.h"
 
 static struct err *
 build_relation(
@@ -128,3 +130,14 @@ const struct sql_services sql_executor_services = {.run_ahead = sql_run_ahead,
     .cost_of_joins = sql_cost_of_joins,
     .working_rows = sql_working_rows,
     .trial_rows = trial_rows};
+
+struct err *
+sql_plan_root(struct sql_exec *x, struct sql_node **out)
+{
+	const struct sql_plan *p = x->plan;
+
+	TRY(p->change ? sql_change_node(x, p->change, out)
+		      : sql_query_node(x, p->query, out));
+	*out = sql_statement_node(x, *out);
+	return NULL;
+}

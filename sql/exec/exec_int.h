@@ -106,6 +106,8 @@ struct err *sql_exec_new(struct arena *a, const struct sql_env *env,
 void sql_exec_close(struct sql_exec *x);
 
 /* ---- build.c ---- */
+/* The plan's tree without running it. */
+struct err *sql_plan_root(struct sql_exec *x, struct sql_node **out);
 /* Builds the nodes of a plan in x, which is the plan's run or one inside it. A
  * plan with supplied rows, key filters or a broadcast can be built only once.
  */
@@ -256,11 +258,6 @@ struct sql_ties;
 struct err *sql_ties_of(
     struct sql_exec *x, const struct cl_table *t, const struct sql_ties **out);
 
-/* ---- alone.c ---- */
-/* What a column gets that nothing is said of; by its place in the table. */
-struct err *sql_default_value(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, uint32_t column, struct val *out);
-
 /* ---- exec_foreign.c ---- */
 /* The foreign keys of a table, and those that refer to it; NULL: none. */
 struct err *sql_ties_open(
@@ -359,7 +356,5 @@ const char *sql_expr_text(struct arena *a, const struct sql_query *q,
     const struct expr *e, bool grouped);
 struct err *sql_explain_node(
     struct sql_exec *x, const struct sql_prepared *p, struct sql_node **out);
-/* The plan's tree without running it. */
-struct err *sql_plan_root(struct sql_exec *x, struct sql_node **out);
 
 #endif

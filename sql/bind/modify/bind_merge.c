@@ -145,30 +145,6 @@ bind_returning(
 }
 
 struct err *
-sql_bind_merge_action(
-    struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
-{
-	const struct sql_scope *s = c->scope;
-	struct sql_joining *j;
-
-	while (s && !s->query->merge)
-		s = s->outer;
-	if (!s)
-		return err_at(ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
-				  "MERGE_ACTION() can only be used in the "
-				  "RETURNING list of a MERGE command"),
-		    e->position);
-	j = s->query->merge;
-	if (!j->action_pos)
-		j->action_pos = ++s->query->width;
-	*out = ex_column(c->b->arena, j->action_pos - 1, EX_TEXT, -1);
-	(*out)->position = e->position;
-	if (s != c->scope)
-		*out = sql_capture(c->b, s->exit, *out);
-	return NULL;
-}
-
-struct err *
 sql_bind_merge(
     struct sql_bind *b, const struct sql_merge *s, struct sql_change **out)
 {

@@ -15,32 +15,6 @@
 #include "sql/partition/tree.h"
 #include "sql/rewrite/target.h"
 
-struct err *
-sql_query_of_table(struct sql_bind *b, const struct cl_table *t,
-    const char *alias, struct sql_query **out)
-{
-	struct sql_query *q = NEW(b->arena, struct sql_query);
-	struct sql_rel *r = sql_rel_table(b, t, alias);
-	uint32_t k = 0;
-
-	q->kind = SQL_SELECT_PLAIN;
-	q->width = t->n_columns;
-	r->unstored = true;
-	TRY(sql_rel_add(b, q, r, 0));
-	r->used = NEW_N(b->arena, uint32_t, r->n_cols + 1);
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (sql_column_visible(&t->columns[i])) {
-			r->used[k] = k;
-			r->cols[k++].pos = i + 1;
-		}
-	r->n_used = r->used_cap = k;
-	q->from = NEW(b->arena, struct sql_join_node);
-	q->from->kind = SQL_FROM_REL;
-	q->from->rel = r;
-	*out = q;
-	return NULL;
-}
-
 /* ---- open tables ---- */
 
 static bool

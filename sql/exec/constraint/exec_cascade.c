@@ -79,10 +79,15 @@ default_value(struct sql_exec *x, struct arena *a, const struct sql_foreign *k,
     const struct cl_column *c, struct val *v)
 {
 	const struct cl_table *t = sql_declaring_table(x->env->catalog, k);
+	struct sql_bind b = {.arena = a, .env = x->env};
+	struct ex_ctx ctx = {.arena = a, .env = x->env->ex};
+	struct expr *e;
 
 	if (t != k->child)
 		TRY(sql_part_match(a, k->child, c->id, t, &c));
-	return sql_default_value(a, x->env, t, (uint32_t)(c - t->columns), v);
+	*v = val_null(c->type);
+	TRY(sql_bind_default(&b, t, (uint32_t)(c - t->columns), &e));
+	return e ? ex_eval(&ctx, e, v) : NULL;
 }
 
 /* What the action makes of a column of the child. */

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/key.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
@@ -154,4 +155,26 @@ st_serving_end(struct st_serving *s)
 		metric_inc(M_NODE_REFUSED);
 	}
 	return ok;
+}
+
+struct err *
+st_read_groups(struct arena *a, const struct cl_point *points, uint32_t n,
+    const struct st_gid **out)
+{
+	struct st_gid *gids = NEW_N(a, struct st_gid, n + 1);
+
+	*out = gids;
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_point *p = &points[i];
+		uint32_t table;
+		uint16_t slot;
+		struct str rest;
+
+		if (!cl_key_split(p->key, &table, &slot, &rest) ||
+		    (slot != p->slot && !(slot & CL_SLOT_INTERLEAVED)))
+			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+			    "malformed read: a key is of another slot");
+		gids[i] = (struct st_gid){p->placement, p->slot, p->epoch};
+	}
+	return NULL;
 }

@@ -53,6 +53,9 @@ struct st_serving {
 	cl_stamp anchor_floor;      /* the least stamp for CL_SNAPSHOT_NEW */
 };
 
+/* The groups of the points, in `a`; fails when a key is of another slot. */
+struct err *st_read_groups(struct arena *a, const struct cl_point *points,
+    uint32_t n, const struct st_gid **out);
 /* In a fiber: true when all of them may be read here. */
 bool st_serving_begin(struct st_serving *s, uint64_t catalog);
 /* In a fiber: true when what was read since is an answer. */

@@ -23,10 +23,6 @@ struct err *st_read_locked(struct st_node *n, struct arena *a,
     const struct cl_lock *m, uint64_t catalog, uint64_t deadline_us,
     struct cl_rows *out);
 
-/* The groups of the points, in `a`; fails when a key is of another slot. */
-struct err *st_read_groups(struct arena *a, const struct cl_point *points,
-    uint32_t n, const struct st_gid **out);
-
 /* A page is asked for. `resume` is empty for the first one. */
 struct st_scan_ask {
 	struct st_node *node;

@@ -6,7 +6,6 @@
 #include "cluster/locks.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/serving.h"
-#include "storage/read/read.h"
 #include "storage/txn/deadlock.h"
 #include "storage/txn/drain.h"
 #include "storage/txn/drivers.h"

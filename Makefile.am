@@ -38,10 +38,11 @@ EXPR_LIBS = expr/libexpr.a $(CLUSTER_LIBS) $(ICU_LIBS) $(GMP_LIBS) \
     $(XCRYPT_LIBS) $(XML_LIBS)
 WIRE_LIBS = wire/libwire.a $(BASE_LIBS) $(ICU_LIBS)
 SQL_LIBS = sql/libsql.a $(EXPR_LIBS) $(PGQUERY_LIBS)
-STORAGE_LIBS = storage/libstorage.a $(EXPR_LIBS)
+STORAGE_LIBS = storage/libstorage.a raft/libraft.a $(EXPR_LIBS)
 GATEWAY_LIBS = gateway/libgateway.a wire/libwire.a $(SQL_LIBS)
 
 include base/module.am
+include raft/module.am
 include cluster/module.am
 include expr/module.am
 include wire/module.am
@@ -64,7 +65,7 @@ list-distributed:
 
 # Every header compiles alone.
 check-headers: $(BUILT_SOURCES)
-	@cd $(srcdir) && ls base/*.h cluster/*.h expr/*.h wire/*.h sql/*.h \
+	@cd $(srcdir) && ls base/*.h raft/*.h cluster/*.h expr/*.h wire/*.h sql/*.h \
 	  storage/*.h gateway/*.h */*/*.h gateway/*/*/*.h sql/*/*/*.h | \
 	grep -v ^build/ | \
 	xargs -P 2 -I HEADER sh -c 'echo "#include \"HEADER\"" | \

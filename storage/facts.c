@@ -18,9 +18,10 @@ static uint64_t
 lag_of(const struct st_progress *p)
 {
 	const struct st_group *g = p->group;
-	uint64_t has = p->applied ? p->applied : g->keep;
+	uint64_t has =
+	    p->raft->applied ? p->raft->applied : g->raft->replicated;
 
-	return has < g->committed ? g->committed - has : 0;
+	return has < g->raft->committed ? g->raft->committed - has : 0;
 }
 
 static uint64_t
@@ -63,7 +64,7 @@ add_follower(
 		if (m->member != p->member)
 			continue;
 		m->follows++;
-		m->incomplete += p->resyncing;
+		m->incomplete += p->raft->resyncing;
 		raise_to(&m->lag, lag_of(p));
 		raise_to(&m->lag_us, lag_us_of(p));
 	}
@@ -194,11 +195,11 @@ info_of(const struct st_group *g, struct arena *a)
 	struct cl_group_info i = {.placement = g->gid.placement,
 	    .slot = g->gid.slot,
 	    .epoch = g->gid.epoch,
-	    .round = g->ballot.round,
-	    .last = g->last,
-	    .commit = g->committed,
-	    .applied = g->applied,
-	    .least = g->committed};
+	    .round = g->raft->term.round,
+	    .last = g->raft->last,
+	    .commit = g->raft->committed,
+	    .applied = g->raft->applied,
+	    .least = g->raft->committed};
 
 	st_move_progress(g, a, &i);
 	for (uint32_t k = 0; k < g->n_peers; k++) {
@@ -206,11 +207,11 @@ info_of(const struct st_group *g, struct arena *a)
 
 		if (p->witness)
 			continue;
-		i.incomplete += p->resyncing;
-		if (p->applied < g->moved_at && has_moved(g))
+		i.incomplete += p->raft->resyncing;
+		if (p->raft->applied < g->moved_at && has_moved(g))
 			i.unmoved = p->member;
-		if (g->committed - lag_of(p) < i.least)
-			i.least = g->committed - lag_of(p);
+		if (g->raft->committed - lag_of(p) < i.least)
+			i.least = g->raft->committed - lag_of(p);
 		raise_to(&i.lag_us, lag_us_of(p));
 	}
 	return i;

@@ -85,7 +85,7 @@ is_past_fence(struct st_group *g, uint32_t fence)
 		return false;
 	if (g->fenced.fence != fence)
 		g->fenced = (struct st_fenced){
-		    fence, g->applied, world_mono_us(g->node->world)};
+		    fence, g->raft->applied, world_mono_us(g->node->world)};
 	parts = g->txns ? st_txns_parts(g->txns) : NULL;
 	if (parts && !list_empty(parts) &&
 	    LIST_ENTRY(parts->next, struct st_part, link)->e.index <=

@@ -66,7 +66,7 @@ struct sender {
 
 struct st_relay {
 	struct st_node *node;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	uint64_t epoch; /* 0: this node is not the relay */
 	uint64_t settled_us;
 	uint64_t old_leases_us; /* when those of earlier relays have ended */
@@ -272,7 +272,7 @@ st_relay_stop(struct st_node *n)
 }
 
 static struct st_relay *
-relay_for(struct st_node *n, const struct st_ballot *ballot)
+relay_for(struct st_node *n, const struct raft_term *ballot)
 {
 	struct st_relay *y = n->relay;
 
@@ -282,7 +282,7 @@ relay_for(struct st_node *n, const struct st_ballot *ballot)
 		y->gates = st_relay_gates_new(n->world, n->arena);
 		list_init(&y->workers);
 	}
-	if (y->epoch && st_ballot_cmp(&y->ballot, ballot) == 0)
+	if (y->epoch && raft_term_cmp(&y->ballot, ballot) == 0)
 		return y;
 	end_epoch(y);
 	y->ballot = *ballot;
@@ -314,7 +314,7 @@ turn_begin(struct turn *t, struct st_request *r)
 	struct st_node *n = r->node;
 	const struct cl_placement *p =
 	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
-	struct st_ballot none = {0};
+	struct raft_term none = {0};
 
 	*t = (struct turn){.request = r};
 	if (!p || !p->n_slots)

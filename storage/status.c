@@ -106,7 +106,7 @@ groups(const struct st_node *n)
 
 		if (g->state != ST_GROUP_LEADING)
 			continue;
-		entries += g->last - g->trimmed;
+		entries += g->raft->last - g->raft->compacted;
 		proposals += g->n_proposals;
 	}
 	json_object_set_new(

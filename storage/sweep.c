@@ -198,7 +198,7 @@ may_forget(const struct st_group *g, const struct st_forget *f)
 static bool
 all_have_applied(const struct st_group *g, const struct st_forget *f)
 {
-	return g->n_members == 1 || f->stamp <= g->all_applied;
+	return g->raft->n_members == 1 || f->stamp <= g->all_applied;
 }
 
 /* Returns the stamp from which the tombstones must stay. Every replica drops
@@ -212,14 +212,14 @@ held_from(const struct st_group *g, const struct stones *s)
 
 	if (s->gid.placement == CL_PLACEMENT_CATALOG)
 		held = cl_stamp_min(held, cl_slots_lowest(n->catalog.snap));
-	if (g->n_members == 1 || held >= s->before ||
+	if (g->raft->n_members == 1 || held >= s->before ||
 	    !cl_has_level(n->catalog.snap, CL_FEATURE_FOLLOWER_HISTORY) ||
 	    mutate("full_leader_drops_held"))
 		return UINT64_MAX;
-	for (uint32_t i = 0; i < g->n_members; i++)
-		full +=
-		    (st_sickness_of(n, g->members[i]) & CL_SICK_DISK_FULL) != 0;
-	return 2 * full > g->n_members ? UINT64_MAX : held;
+	for (uint32_t i = 0; i < g->raft->n_members; i++)
+		full += (st_sickness_of(n, g->raft->members[i]) &
+			    CL_SICK_DISK_FULL) != 0;
+	return 2 * full > g->raft->n_members ? UINT64_MAX : held;
 }
 
 static bool
@@ -406,7 +406,7 @@ log_is_bulky(const struct st_group *g)
 	    g->last_stamp + BULKY_AGE > st_now(g->node))
 		return false;
 	for (uint32_t i = 0; i < g->n_peers; i++)
-		if (g->peers[i].match < g->last)
+		if (g->peers[i].raft->match < g->raft->last)
 			return false;
 	return g->n_peers > 0;
 }
@@ -429,7 +429,8 @@ forget_results(struct st_node *n, struct arena *a)
 	for (size_t i = 0; i < count; i++) {
 		struct st_group *g = all[i];
 
-		if (g->state != ST_GROUP_LEADING || g->applied != g->last)
+		if (g->state != ST_GROUP_LEADING ||
+		    g->raft->applied != g->raft->last)
 			continue;
 		if (log_is_bulky(g) || (st_results_sessions(g->results) &&
 					   g->last_stamp + window <= st_now(n)))

@@ -37,7 +37,7 @@ static struct {
 } fuzz;
 
 static const struct st_gid shard = {CL_PLACEMENT_DEFAULT, 0, 1};
-static const struct st_ballot term = {1, 1, 1};
+static const struct raft_term term = {1, 1, 1};
 
 /* ---- an offering node ---- */
 

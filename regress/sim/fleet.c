@@ -723,8 +723,8 @@ fleet_catalog_is_grown(const struct fleet *f)
 		    n ? st_group_find(n, CL_PLACEMENT_CATALOG, 0) : NULL;
 
 		if (g && g->state == ST_GROUP_LEADING && st_lease_ok(g) &&
-		    g->applied == g->last)
-			return g->n_members >= voters;
+		    g->raft->applied == g->raft->last)
+			return g->raft->n_members >= voters;
 	}
 	return false;
 }

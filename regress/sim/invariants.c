@@ -13,7 +13,7 @@
 /* An entry as whoever applied it first saw it. */
 struct first {
 	uint64_t hash;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	cl_stamp stamp;
 	uint32_t member;
 };
@@ -21,7 +21,7 @@ struct first {
 /* A ballot that was elected.  Answers may be late, so that one below another
  * is elected after it. */
 struct term {
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	uint32_t member;
 	uint64_t high; /* applied by anybody before a higher one was elected */
 };
@@ -31,7 +31,7 @@ struct copy { /* a member's */
 	uint32_t member;
 	uint32_t boot;
 	uint64_t applied;
-	struct st_ballot ballot; /* it was last elected in */
+	struct raft_term ballot; /* it was last elected in */
 };
 
 struct group {
@@ -51,7 +51,7 @@ struct group {
 
 /* A transaction over several groups, as entries of any of them tell of it. */
 struct txn {
-	struct st_ballot begun; /* by its Prepares */
+	struct raft_term begun; /* by its Prepares */
 	uint8_t decision;       /* the first one */
 	uint8_t resolved;       /* before a decision was heard of */
 	bool parallel, vetoed;
@@ -92,7 +92,7 @@ complain(struct invariants *v, const struct inv_event *e, const char *fmt, ...)
 }
 
 static const char *
-show(struct invariants *v, const struct st_ballot *b)
+show(struct invariants *v, const struct raft_term *b)
 {
 	return arena_printf(v->arena, "(%" PRIu64 ", %u, %u)", b->round,
 	    b->member, b->incarnation);
@@ -137,10 +137,10 @@ copy_of(struct invariants *v, struct group *g, uint32_t member)
 }
 
 static const struct term *
-term_of(const struct group *g, const struct st_ballot *b)
+term_of(const struct group *g, const struct raft_term *b)
 {
 	for (size_t i = g->n_terms; i > 0; i--)
-		if (st_ballot_cmp(&g->terms[i - 1].ballot, b) == 0)
+		if (raft_term_cmp(&g->terms[i - 1].ballot, b) == 0)
 			return &g->terms[i - 1];
 	return NULL;
 }
@@ -148,11 +148,11 @@ term_of(const struct group *g, const struct st_ballot *b)
 /* What was applied before any ballot above `b` was elected: it was committed
  * below that one, so that `b` must have it. */
 static uint64_t
-high_below(const struct group *g, const struct st_ballot *b)
+high_below(const struct group *g, const struct raft_term *b)
 {
 	size_t i = g->n_tops;
 
-	while (i > 0 && st_ballot_cmp(&g->tops[i - 1].ballot, b) > 0)
+	while (i > 0 && raft_term_cmp(&g->tops[i - 1].ballot, b) > 0)
 		i--;
 	if (i == g->n_tops)
 		return g->n_log;
@@ -182,7 +182,7 @@ add_term(struct invariants *v, struct group *g, const struct inv_event *e)
 	struct term *top = g->n_tops ? &g->tops[g->n_tops - 1] : NULL;
 
 	push_term(v, &g->terms, &g->n_terms, &g->cap_terms, &t);
-	if (top && st_ballot_cmp(&top->ballot, &e->ballot) >= 0)
+	if (top && raft_term_cmp(&top->ballot, &e->ballot) >= 0)
 		return;
 	if (top)
 		top->high = g->n_log;
@@ -205,7 +205,7 @@ invariants_elected(struct invariants *v, const struct inv_event *e)
 	if (e->ballot.member != e->member)
 		complain(
 		    v, e, "ballot %s is another member's", show(v, &e->ballot));
-	if (st_ballot_cmp(&c->ballot, &e->ballot) >= 0)
+	if (raft_term_cmp(&c->ballot, &e->ballot) >= 0)
 		complain(v, e, "ballot %s is not above its last, %s",
 		    show(v, &e->ballot), show(v, &c->ballot));
 	if (e->index < high)
@@ -300,7 +300,7 @@ check_txn(struct invariants *v, const struct inv_event *e,
 		if (entry->outcome == CL_COMMIT && t->parallel)
 			check_parallel(v, e, t, entry);
 		else if (entry->outcome == CL_COMMIT && t->begun.round &&
-			 st_ballot_cmp(&t->begun, &entry->ballot) != 0)
+			 raft_term_cmp(&t->begun, &entry->ballot) != 0)
 			complain(v, e,
 			    "a transaction of ballot %s was committed in "
 			    "ballot %s",
@@ -379,14 +379,14 @@ check_first(struct invariants *v, struct group *g, const struct inv_event *e,
 	}
 	f->stamp = entry.stamp;
 	if (entry.index != e->index ||
-	    st_ballot_cmp(&entry.ballot, &e->ballot) != 0)
+	    raft_term_cmp(&entry.ballot, &e->ballot) != 0)
 		complain(v, e, "the entry says index %" PRIu64 ", ballot %s",
 		    entry.index, show(v, &entry.ballot));
 	/* A group that takes over tables begins with an entry of no ballot. */
 	if (entry.ballot.member && !term_of(g, &entry.ballot))
 		complain(v, e, "its ballot %s was never elected",
 		    show(v, &entry.ballot));
-	if (before && st_ballot_cmp(&before->ballot, &entry.ballot) > 0)
+	if (before && raft_term_cmp(&before->ballot, &entry.ballot) > 0)
 		complain(v, e, "its ballot %s is below that before, %s",
 		    show(v, &entry.ballot), show(v, &before->ballot));
 	if (before && before->stamp >= entry.stamp)
@@ -423,7 +423,7 @@ take_first(struct invariants *v, struct group *g, const struct inv_event *e,
 	struct first *f = &g->log[e->index - 1];
 
 	v->counts.entries++;
-	if (f->ballot.round && st_ballot_cmp(&f->ballot, &e->ballot) != 0)
+	if (f->ballot.round && raft_term_cmp(&f->ballot, &e->ballot) != 0)
 		complain(v, e,
 		    "its ballot is %s, and %s in what a copy was resynced to",
 		    show(v, &e->ballot), show(v, &f->ballot));

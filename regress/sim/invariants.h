@@ -24,7 +24,7 @@ struct inv_event {
 	uint32_t member;
 	uint32_t boot; /* of its machine's process */
 	struct st_gid gid;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	uint64_t index;
 	struct str entry; /* of an applied one */
 	bool unlogged;    /* ... that the log on the member's disk lacks */

@@ -46,8 +46,8 @@ note(struct look *l, const struct st_group *g, uint32_t *at)
 		l->groups[l->n++] = (struct known){g->gid, 0};
 	}
 	*at %= l->n;
-	if (g->committed > l->groups[*at].committed)
-		l->groups[*at].committed = g->committed;
+	if (g->raft->committed > l->groups[*at].committed)
+		l->groups[*at].committed = g->raft->committed;
 	++*at;
 }
 
@@ -90,7 +90,7 @@ check(struct watch *w, struct st_node *witness)
 		const struct known *k = &l->groups[i];
 		const struct st_group *g =
 		    st_group_find(witness, k->gid.placement, k->gid.slot);
-		uint64_t applied = g ? g->applied : 0;
+		uint64_t applied = g ? g->raft->applied : 0;
 
 		if (applied < k->committed &&
 		    !cl_placement_retired(

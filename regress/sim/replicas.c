@@ -205,7 +205,7 @@ replicas_was_removed(
 
 		if (g && g->state == ST_GROUP_LEADING && !node->witness)
 			return st_group_rank(g, st_node_member(node)) ==
-			       g->n_members;
+			       g->raft->n_members;
 	}
 	return false;
 }

@@ -124,7 +124,7 @@ is_between_nodes(const struct script *s, const struct script_frame *f)
 static bool
 awaits_publication(const struct st_group *g)
 {
-	for (uint64_t i = g->committed + 1; i <= g->last; i++) {
+	for (uint64_t i = g->raft->committed + 1; i <= g->raft->last; i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
 		for (uint32_t k = 0; k < e->n_writes; k++)

@@ -990,15 +990,15 @@ lose_at_arrival(struct client *c, struct st_group *target)
 	slow->holds++;
 	while (is_adopting(target))
 		client_sleep(c, WITNESS_POLL_US);
-	before = target->last;
+	before = target->raft->last;
 	for (uint64_t i = rng_below(&c->rng, 3000);
-	     i > 0 && target->last - target->applied < 3; i--)
+	     i > 0 && target->raft->last - target->raft->applied < 3; i--)
 		client_sleep(c, WITNESS_POLL_US);
 	if (!mirrored_whole(c->run)) {
 		slow->holds--;
 		return;
 	}
-	if (target->applied > before &&
+	if (target->raft->applied > before &&
 	    placement_at(target)->slots[target->gid.slot].received ==
 		target->owned.adopted)
 		run_fail(c->run, "the witness applies entries that follow an "

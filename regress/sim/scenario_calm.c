@@ -262,7 +262,8 @@ is_changing(const struct st_node *n)
 		if (g->moving || g->drain.phase ||
 		    g->state == ST_GROUP_CAMPAIGNING ||
 		    (g->gid.placement != CL_PLACEMENT_CATALOG &&
-			g->n_members > 3 && g->applied < g->last))
+			g->raft->n_members > 3 &&
+			g->raft->applied < g->raft->last))
 			return true;
 	return false;
 }

@@ -17,7 +17,7 @@ static bool
 follows_commit(const struct script *s, const struct script_frame *f)
 {
 	return f->second_gateway &&
-	       script_group(s, SCRIPT_FAST, "fast")->last > s->index;
+	       script_group(s, SCRIPT_FAST, "fast")->raft->last > s->index;
 }
 
 static void
@@ -32,7 +32,7 @@ unpublished_migration(struct script *s)
 	script_run(s, migrator,
 	    "BEGIN; CREATE VIEW earlier AS SELECT 1; "
 	    "UPDATE fast SET v = 1 WHERE k = 1");
-	s->index = script_group(s, SCRIPT_FAST, "fast")->last;
+	s->index = script_group(s, SCRIPT_FAST, "fast")->raft->last;
 	s->held.when = follows_commit;
 	script_send(s, migrator, "COMMIT");
 	client_sleep(s->client, 1000 * MS);

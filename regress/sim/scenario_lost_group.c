@@ -90,7 +90,8 @@ all_vote_in_catalog(const struct script *s)
 	const struct st_group *g =
 	    n ? st_group_find(n, CL_PLACEMENT_CATALOG, 0) : NULL;
 
-	return g && g->n_members == SCRIPT_NODES && g->applied == g->last;
+	return g && g->raft->n_members == SCRIPT_NODES &&
+	       g->raft->applied == g->raft->last;
 }
 
 /* The table gets a placement of its own. */

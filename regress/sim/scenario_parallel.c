@@ -75,7 +75,7 @@ applied_parts(const struct st_group *g)
 
 	if (g && g->txns)
 		LIST_FOREACH(at, st_txns_parts(g->txns))
-	n += LIST_ENTRY(at, struct st_part, link)->e.index <= g->applied;
+	n += LIST_ENTRY(at, struct st_part, link)->e.index <= g->raft->applied;
 	return n;
 }
 
@@ -107,7 +107,7 @@ is_resolved(const struct script *s)
 static bool
 has_member(const struct st_group *g, const struct st_node *n)
 {
-	return st_group_rank(g, n->id.member) < g->n_members;
+	return st_group_rank(g, n->id.member) < g->raft->n_members;
 }
 
 /* ---- choosing the keys ---- */
@@ -399,10 +399,10 @@ depose_fiber(void *arg)
 {
 	struct st_group *g = arg;
 	uint32_t next =
-	    (st_group_rank(g, g->node->id.member) + 1) % g->n_members;
+	    (st_group_rank(g, g->node->id.member) + 1) % g->raft->n_members;
 
 	if (g->state == ST_GROUP_LEADING)
-		st_group_hand_over(g, g->members[next]);
+		st_group_hand_over(g, g->raft->members[next]);
 }
 
 /* The deposed coordinator's Prepare arrives after the recovery has aborted, and
@@ -612,13 +612,13 @@ static void
 decide_rides(struct script *s)
 {
 	struct script_session *writer = commit_until(s, decide_waits);
-	uint64_t last = s->abandoned ? 0 : at_coordinator(s)->last;
+	uint64_t last = s->abandoned ? 0 : at_coordinator(s)->raft->last;
 
 	script_run(s, writer,
 	    arena_printf(s->client->arena, "UPDATE wide SET v = 2 WHERE k = %u",
 		layout_of(s)->neighbor));
 	s->abandoned = s->abandoned || has_record(s) ||
-		       at_coordinator(s)->last != last + 1;
+		       at_coordinator(s)->raft->last != last + 1;
 	expect_sum(s, NULL, "2", "a rider must write its rows");
 }
 

@@ -219,7 +219,7 @@ static bool
 cuts_off_sender(const struct script *s, const struct script_frame *f)
 {
 	return f->second_gateway &&
-	       script_group(s, SCRIPT_FAST, "fast")->last > s->index;
+	       script_group(s, SCRIPT_FAST, "fast")->raft->last > s->index;
 }
 
 /* The listener begins after the first sender has left the roster, so nothing
@@ -234,7 +234,7 @@ notification_overtaken(struct script *s)
 
 	script_run(s, sender,
 	    "BEGIN; UPDATE fast SET v = 1 WHERE k = 1; NOTIFY c, '1'");
-	s->index = script_group(s, SCRIPT_FAST, "fast")->last;
+	s->index = script_group(s, SCRIPT_FAST, "fast")->raft->last;
 	s->held.when = cuts_off_sender;
 	script_send(s, sender, "COMMIT");
 	client_sleep(s->client, 8000 * MS);

@@ -196,8 +196,8 @@ has_lagging_replica(const struct st_node *n)
 	while ((g = st_group_next(n, &at)))
 		for (uint32_t i = 0; st_group_is_leader(g) && i < g->n_peers;
 		     i++)
-			if (g->peers[i].resyncing ||
-			    g->peers[i].match < g->committed)
+			if (g->peers[i].raft->resyncing ||
+			    g->peers[i].raft->match < g->raft->committed)
 				return true;
 	return n->n_incomplete > 0;
 }

@@ -94,8 +94,9 @@ hand_over_fiber(void *arg)
 	struct st_group *g = arg;
 
 	if (g->state == ST_GROUP_LEADING)
-		st_group_hand_over(
-		    g, g->members[g->members[0] == g->node->id.member]);
+		st_group_hand_over(g,
+		    g->raft
+			->members[g->raft->members[0] == g->node->id.member]);
 }
 
 static void

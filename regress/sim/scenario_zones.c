@@ -139,7 +139,7 @@ static bool
 outlasts_zone(const struct st_group *g)
 {
 	return cl_quorum_outlasts_zone(
-	    g->node->catalog.snap, g->members, g->n_members);
+	    g->node->catalog.snap, g->raft->members, g->raft->n_members);
 }
 
 static const struct cl_placement *
@@ -203,7 +203,8 @@ options_hold(const struct fleet *f)
 		     n < f->nodes + NODES; n++)
 			if (n->ready && n->zone[0] != 'a' &&
 			    n->zone[0] != 'b' &&
-			    st_group_rank(g, n->node->id.member) < g->n_members)
+			    st_group_rank(g, n->node->id.member) <
+				g->raft->n_members)
 				return false;
 	}
 	return p != NULL;

@@ -1135,7 +1135,7 @@ hash_leads(const struct st_node *n, const struct cl_catalog *c)
 		const struct cl_object *o =
 		    cl_find(c, CL_PLACEMENT, g->gid.placement);
 		const uint64_t lead[] = {g->gid.placement, g->gid.slot,
-		    g->ballot.round, o ? o->version : 0};
+		    g->raft->term.round, o ? o->version : 0};
 
 		if (o && g->state == ST_GROUP_LEADING &&
 		    has_inherited(g, &o->u.placement))

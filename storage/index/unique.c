@@ -31,7 +31,7 @@ struct walk {
 	uint64_t fence; /* writes prepared up to this entry end first; 0: not
 			 * known yet */
 	bool guarded;   /* all later writers leave tombstones for load.c */
-	struct st_ballot ballot; /* in which the batch is read */
+	struct raft_term ballot; /* in which the batch is read */
 	bool clear;              /* they have ended */
 	struct buf upto; /* the whole key of the last row that is done */
 	uint64_t rows;   /* that this process has given entries */
@@ -316,7 +316,7 @@ may_begin(const struct st_claims *c, struct st_group *g, struct walk *w)
 		: st_group_applied_schema(g, c->table->id) < c->def->version)
 		return false;
 	if (!w->fence) {
-		w->fence = g->applied;
+		w->fence = g->raft->applied;
 		w->guarded = cl_has_level(c->catalog, CL_FEATURE_ONLINE_DDL);
 	}
 	w->clear = !oldest || oldest->index > w->fence;
@@ -364,7 +364,7 @@ choose_spans(struct st_claims *c, struct backfill *b)
 		b->wanted |= w->wanted;
 		if (!g || !may_begin(c, g, w))
 			continue;
-		w->ballot = g->ballot;
+		w->ballot = g->raft->term;
 		lower_as_of(c, g);
 		c->loads &= w->guarded;
 		c->spans[c->n_spans++] = (struct st_span){.slot = (uint16_t)i,

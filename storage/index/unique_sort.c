@@ -46,7 +46,7 @@ st_unique_sort_new(struct arena *parent, const struct st_claims *c)
 		struct st_round_group *g = &s->groups[x->slot];
 
 		g->in = true;
-		g->ballot = group_of(c, x->slot)->ballot;
+		g->ballot = group_of(c, x->slot)->raft->term;
 		g->slots = cl_group_span(c->placement, x->slot);
 		buf_init(&g->upto, a);
 		buf_str(&g->upto, x->after);

@@ -14,7 +14,7 @@
 /* A group's share of a round. */
 struct st_round_group {
 	bool in;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	struct cl_span slots;
 	struct buf upto; /* the whole key of the last row that was read */
 	bool end;        /* the group has no further row */

@@ -708,7 +708,7 @@ static bool
 leads_catalog(struct st_node *n, uint64_t deadline_us, struct st_refusal *why)
 {
 	struct st_group *g;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 
 	*why = (struct st_refusal){CL_REFUSE_LEADER, 0};
 	if (!st_catalog_takes_part(n))
@@ -716,7 +716,7 @@ leads_catalog(struct st_node *n, uint64_t deadline_us, struct st_refusal *why)
 	g = st_group_lead(n, st_catalog_gid, 0, deadline_us, why);
 	if (!g)
 		return false;
-	ballot = g->ballot;
+	ballot = g->raft->term;
 	return st_group_confirm(g, &ballot, deadline_us);
 }
 
@@ -797,7 +797,7 @@ follow_voters(struct st_node *n, struct arena *a)
 
 	/* Who is taken out hears that from the leader, by no entry. */
 	for (uint32_t i = 0; g && i < count; i++)
-		if (p->slots[0].members[i] == g->leader)
+		if (p->slots[0].members[i] == g->raft->leader)
 			first = i;
 	for (uint32_t i = 0; e && i < count && !stopping(n); i++) {
 		struct teller t = {

@@ -168,7 +168,7 @@ st_committed_serve(struct st_node *n, struct arena *a,
     struct cl_committed *out)
 {
 	struct st_group **led = NEW_N(a, struct st_group *, m->n_groups + 1);
-	struct st_ballot *ballots = NEW_N(a, struct st_ballot, m->n_groups + 1);
+	struct raft_term *ballots = NEW_N(a, struct raft_term, m->n_groups + 1);
 	uint32_t n_led = 0;
 
 	out->groups = NEW_N(a, struct cl_group_told, m->n_groups + 1);
@@ -182,9 +182,9 @@ st_committed_serve(struct st_node *n, struct arena *a,
 		t->state = (uint8_t)state_of(n, g);
 		if (t->state != CL_TOLD_COMMITTED)
 			continue;
-		t->index = g->committed;
+		t->index = g->raft->committed;
 		led[n_led] = g;
-		ballots[n_led++] = g->ballot;
+		ballots[n_led++] = g->raft->term;
 	}
 	/* Another one may lead by now, and have committed more. */
 	if (st_groups_confirm(led, ballots, n_led, deadline_us))
@@ -217,7 +217,9 @@ leader_of(struct st_node *n, struct st_gid gid)
 {
 	const struct st_group *g = st_group_exactly(n, gid);
 
-	return g && g->leader && st_link_alive(n, g->leader) ? g->leader : 0;
+	return g && g->raft->leader && st_link_alive(n, g->raft->leader)
+		   ? g->raft->leader
+		   : 0;
 }
 
 static void
@@ -333,7 +335,7 @@ mark_all(struct asking *q)
 		g = st_group_make(q->node, gid);
 		if (!st_gid_eq(g->gid, gid))
 			return false;
-		g->mark = mutate("mirrored_by_own_log") ? g->committed
+		g->mark = mutate("mirrored_by_own_log") ? g->raft->committed
 							: t->by_leader.index;
 	}
 	return true;
@@ -370,7 +372,7 @@ is_whole(const struct st_group *g)
 
 	if (!st_group_loaded(g))
 		return !g->mark;
-	if (g->applied < g->mark || (g->incomplete && !g->resync.away))
+	if (g->raft->applied < g->mark || (g->incomplete && !g->resync.away))
 		return false;
 	parts = g->txns ? st_txns_parts(g->txns) : NULL;
 	return !parts || list_empty(parts) ||

@@ -100,11 +100,12 @@ group_waits(struct st_node *n, const struct cl_placement *p, uint16_t slot)
 	if (had && st_torn_abstains(n, g) && reaches_all(n, &p->slots[slot]))
 		return true;
 	if (!g || !st_group_loaded(g) ||
-	    !is_listed(g->members, g->n_members, n->id.member))
+	    !is_listed(g->raft->members, g->raft->n_members, n->id.member))
 		return !had && has_bare_quorum(n, from, n_from);
 	return g->incomplete || g->resync.damaged ||
-	       g->applied < g->resync.behind ||
-	       (!had && has_bare_quorum(n, g->members, g->n_members));
+	       g->raft->applied < g->resync.behind ||
+	       (!had &&
+		   has_bare_quorum(n, g->raft->members, g->raft->n_members));
 }
 
 /* The catalog's voters change without a plan in the catalog. While they have

@@ -255,23 +255,23 @@ leads_without(struct st_node *n, const struct cl_redundancy_check *m)
 	struct st_gid gid = {m->placement, m->slot, m->epoch};
 	struct st_refusal why;
 	struct st_group *g = st_group_lead(n, gid, 0, until, &why);
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	uint32_t complete = 0;
 
 	if (!g)
 		return false;
-	for (uint32_t i = 0; i < g->n_members; i++) {
-		uint32_t voter = g->members[i];
+	for (uint32_t i = 0; i < g->raft->n_members; i++) {
+		uint32_t voter = g->raft->members[i];
 
 		if (voter != m->member && st_replicate_keeps_up(g, voter))
 			complete +=
-			    g->committed <=
+			    g->raft->committed <=
 			    (voter == n->id.member
-				    ? g->flushed
-				    : st_replicate_peer(g, voter)->match);
+				    ? g->raft->flushed
+				    : st_replicate_peer(g, voter)->raft->match);
 	}
-	ballot = g->ballot;
-	return complete * 2 > g->n_members &&
+	ballot = g->raft->term;
+	return complete * 2 > g->raft->n_members &&
 	       st_group_confirm(g, &ballot, until);
 }
 

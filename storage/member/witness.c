@@ -406,7 +406,7 @@ splits(const struct st_group *g, const struct st_entry *e)
 	/* What it settles may be in the entries right before it: they come
 	 * first, and say who takes part. */
 	if (e->kind == ST_ENTRY_SETTLED)
-		return (e->index > g->applied + 1 &&
+		return (e->index > g->raft->applied + 1 &&
 			   !mutate("witness_settled_early")) ||
 		       !are_settled(g, e);
 	if (e->outcome != CL_COMMIT || mutate("witness_by_halves"))
@@ -426,8 +426,8 @@ splits(const struct st_group *g, const struct st_entry *e)
 static bool
 waits_too_long(const struct st_group *g, uint64_t index)
 {
-	return index == g->applied + 1 &&
-	       g->last - g->applied > g->node->conf.held_entries;
+	return index == g->raft->applied + 1 &&
+	       g->raft->last - g->raft->applied > g->node->conf.held_entries;
 }
 
 /* A rebuild cancels a transfer whose arrival is not on this disk. The target's
@@ -448,7 +448,8 @@ st_witness_may_apply(struct st_group *g, uint64_t upto)
 	struct st_node *n = g->node;
 	const bool waits = awaits_stored_arrival(g);
 
-	for (uint64_t i = g->applied + 1; i <= upto && n->mirrored.holds; i++) {
+	for (uint64_t i = g->raft->applied + 1; i <= upto && n->mirrored.holds;
+	     i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
 		/* The catalog that has raised a doubt is in use already, so

@@ -106,8 +106,8 @@ open_request(struct adopting *x, uint64_t catalog)
 static bool
 all_keep_up(const struct st_group *g)
 {
-	for (uint32_t i = 0; i < g->n_members; i++)
-		if (!st_replicate_keeps_up(g, g->members[i]))
+	for (uint32_t i = 0; i < g->raft->n_members; i++)
+		if (!st_replicate_keeps_up(g, g->raft->members[i]))
 			return false;
 	return true;
 }
@@ -151,7 +151,7 @@ freeze(struct adopting *x)
 			continue;
 		/* Witnesses need the commit index too. */
 		st_replicate_wake(g);
-		st_replicate_most(g, g->applied, until);
+		st_replicate_most(g, g->raft->applied, until);
 	}
 }
 
@@ -160,15 +160,16 @@ freeze(struct adopting *x)
 static bool
 is_taken(const struct adopting *x, const struct st_group *g)
 {
-	return st_adopted_number(
-		   g, mutate("adoption_by_append") ? g->last : g->applied) >=
-	       x->m->number;
+	return st_adopted_number(g, mutate("adoption_by_append")
+					? g->raft->last
+					: g->raft->applied) >= x->m->number;
 }
 
 static bool
 may_take(const struct adopting *x, const struct st_group *g)
 {
-	return is_leading(g) && st_adopted_number(g, g->last) < x->m->number;
+	return is_leading(g) &&
+	       st_adopted_number(g, g->raft->last) < x->m->number;
 }
 
 /* The live replicas of one group. */
@@ -200,7 +201,8 @@ ask_holder(const struct adopting *x, struct arena *a, uint32_t member,
 	for (uint32_t i = 0; i < x->m->n_slots; i++) {
 		const struct st_group *g = x->groups[i];
 
-		if (!may_take(x, g) || st_group_rank(g, member) == g->n_members)
+		if (!may_take(x, g) ||
+		    st_group_rank(g, member) == g->raft->n_members)
 			continue;
 		at[m.n_slots] = i;
 		m.slots[m.n_slots++] = x->m->slots[i];
@@ -312,8 +314,8 @@ static bool
 has_straggler(const struct st_group *g, uint64_t index)
 {
 	for (uint32_t i = 0; is_leading(g) && i < g->n_peers; i++)
-		if (g->peers[i].match < index &&
-		    (!g->peers[i].learner || g->peers[i].witness) &&
+		if (g->peers[i].raft->match < index &&
+		    (!g->peers[i].raft->learner || g->peers[i].witness) &&
 		    st_link_alive(g->node, g->peers[i].member))
 			return true;
 	return false;
@@ -323,7 +325,8 @@ static bool
 voters_have(const struct st_group *g, uint64_t index)
 {
 	for (uint32_t i = 0; i < g->n_peers; i++)
-		if (g->peers[i].match < index && !g->peers[i].learner)
+		if (g->peers[i].raft->match < index &&
+		    !g->peers[i].raft->learner)
 			return false;
 	return true;
 }
@@ -357,8 +360,8 @@ take(struct adopting *x)
 		struct st_group *g = x->groups[i];
 		struct st_pending *p =
 		    counts[i].self &&
-			    counts[i].have >
-				(x->table ? g->n_members / 2 : g->n_members - 1)
+			    counts[i].have > (x->table ? g->raft->n_members / 2
+						       : g->raft->n_members - 1)
 			? append(x, g)
 			: NULL;
 

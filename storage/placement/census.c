@@ -60,7 +60,7 @@ note_part(
 static void
 note_parts(const struct report *r, const struct st_group *g)
 {
-	for (uint64_t i = g->applied + 1; i <= g->last; i++)
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++)
 		note_part(r, g, &st_group_pending(g, i)->entry);
 	if (!g->txns)
 		return;
@@ -77,18 +77,19 @@ note_replica(const struct report *r, const struct st_group *g)
 	struct cl_remnant *out = &r->groups[g->gid.slot];
 	struct buf voters;
 
-	if (!st_epoch_can_continue(g) || (!g->last && !st_config_votes(g)))
+	if (!st_epoch_can_continue(g) ||
+	    (!g->raft->last && !st_config_votes(g)))
 		return;
 	buf_init(&voters, r->arena);
-	for (uint32_t i = 0; i < g->n_members; i++)
-		buf_le32(&voters, g->members[i]);
+	for (uint32_t i = 0; i < g->raft->n_members; i++)
+		buf_le32(&voters, g->raft->members[i]);
 	out->voters = buf_view(&voters);
 	out->stamp = g->last_stamp;
 	/* Without a log position, it ranks below the sound replicas. */
 	if (g->resync.damaged)
 		return;
-	out->round = g->last_ballot.round;
-	out->last = g->last;
+	out->round = g->raft->last_term.round;
+	out->last = g->raft->last;
 }
 
 /* Returns false if a replica cannot be opened. */

@@ -265,7 +265,7 @@ state_of(
 
 	for (uint32_t i = 0; i < p->n_slots; i++) {
 		const struct st_group *g = led_group(n, p, i);
-		const uint64_t led[] = {hash, g ? g->applied : 0};
+		const uint64_t led[] = {hash, g ? g->raft->applied : 0};
 
 		hash = XXH3_64bits(led, sizeof led);
 	}

@@ -477,7 +477,7 @@ count_starts(const struct st_handover_poll *p, struct starts *counts)
 		for (uint32_t i = 0; i < p->n; i++) {
 			if (!is_polled(p, i) ||
 			    st_group_rank(p->groups[i], o->id) ==
-				p->groups[i]->n_members)
+				p->groups[i]->raft->n_members)
 				continue;
 			at[n] = i;
 			list[n++] = p->handovers[i];
@@ -499,10 +499,12 @@ count_starts(const struct st_handover_poll *p, struct starts *counts)
 static bool
 are_enough(const struct st_group *g, const struct starts *s)
 {
-	if (s->have * 2 > g->n_members || (s->have && mutate("left_by_few")))
+	if (s->have * 2 > g->raft->n_members ||
+	    (s->have && mutate("left_by_few")))
 		return true;
 	return !can_start_late(g->node) && s->have &&
-	       s->never * 2 >= g->n_members && !mutate("left_by_majority_only");
+	       s->never * 2 >= g->raft->n_members &&
+	       !mutate("left_by_majority_only");
 }
 
 static bool
@@ -537,7 +539,7 @@ st_handover_poll(const struct st_handover_poll *p, struct cl_slot_progress *out)
 	for (uint32_t i = 0; i < p->n; i++)
 		if (is_polled(p, i) && !mutate("left_by_few"))
 			st_replicate_most(
-			    p->groups[i], p->groups[i]->applied, until);
+			    p->groups[i], p->groups[i]->raft->applied, until);
 	count_starts(p, counts);
 	for (uint32_t i = 0; i < p->n; i++) {
 		if (!is_polled(p, i))

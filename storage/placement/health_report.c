@@ -36,7 +36,7 @@ is_healthy(struct st_group *g, uint32_t member)
 {
 	const struct st_progress *p = st_replicate_peer(g, member);
 
-	return p ? st_link_alive(g->node, member) && !p->resyncing
+	return p ? st_link_alive(g->node, member) && !p->raft->resyncing
 		 : member == g->node->id.member;
 }
 
@@ -59,13 +59,13 @@ state_of(struct st_node *n, struct arena *a, struct st_gid gid)
 	if (!st_group_is_leader(g))
 		return r;
 	buf_init(&voters, a);
-	for (uint32_t i = 0; i < g->n_members; i++) {
-		buf_le32(&voters, g->members[i]);
-		if (is_healthy(g, g->members[i]))
+	for (uint32_t i = 0; i < g->raft->n_members; i++) {
+		buf_le32(&voters, g->raft->members[i]);
+		if (is_healthy(g, g->raft->members[i]))
 			r.healthy |= (uint16_t)(1u << i);
 	}
 	r.voters = buf_view(&voters);
-	r.round = g->ballot.round;
+	r.round = g->raft->term.round;
 	return r;
 }
 

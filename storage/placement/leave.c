@@ -151,7 +151,7 @@ wait_clear(struct leaving *x, bool *clear)
 
 	for (uint32_t i = 0; i < x->m->n_slots; i++)
 		if (is_leading(x->groups[i]))
-			fence[i] = x->groups[i]->applied;
+			fence[i] = x->groups[i]->raft->applied;
 	while (!all) {
 		all = true;
 		for (uint32_t i = 0; i < x->m->n_slots; i++) {

@@ -44,9 +44,9 @@ wanted(const struct st_group *g, struct st_members *out)
 static struct st_members
 members_of(const struct st_group *g)
 {
-	struct st_members m = {.n = g->n_members};
+	struct st_members m = {.n = g->raft->n_members};
 
-	memcpy(m.ids, g->members, sizeof m.ids);
+	memcpy(m.ids, g->raft->members, sizeof m.ids);
 	return m;
 }
 
@@ -265,7 +265,7 @@ awaits_learners(struct st_group *g, const struct st_members *next,
 	bool waits = false;
 
 	if (next->n >= want->n || is_finalized(g) ||
-	    !cl_quorum_outlasts_zone(c, g->members, g->n_members) ||
+	    !cl_quorum_outlasts_zone(c, g->raft->members, g->raft->n_members) ||
 	    cl_quorum_outlasts_zone(c, next->ids, next->n) ||
 	    mutate("grows_before_learners"))
 		return false;
@@ -309,7 +309,7 @@ next_leader(const struct st_group *g, const struct st_members *want)
 	for (uint32_t i = 0; i < want->n; i++) {
 		uint32_t m = want->ids[i];
 
-		if (st_group_rank(g, m) < g->n_members &&
+		if (st_group_rank(g, m) < g->raft->n_members &&
 		    st_replicate_keeps_up(g, m) &&
 		    (m == g->node->id.member ||
 			(st_link_leads(g, m) &&
@@ -325,7 +325,7 @@ next_leader(const struct st_group *g, const struct st_members *want)
 static bool
 is_complete(const struct st_group *g, uint32_t member)
 {
-	return st_group_rank(g, member) < g->n_members &&
+	return st_group_rank(g, member) < g->raft->n_members &&
 	       (!(st_config_comes(g, member) || is_finalized(g)) ||
 		   st_replicate_keeps_up(g, member) ||
 		   mutate("settled_without_copy"));
@@ -434,7 +434,7 @@ mover(void *arg)
 {
 	struct st_group *g = TAKE(struct st_group, arg, ST_GROUP_MAGIC);
 	struct st_node *n = g->node;
-	struct st_ballot ballot = g->ballot;
+	struct raft_term ballot = g->raft->term;
 	bool more = st_group_leads(g, &ballot) && knows_the_wish(n);
 
 	/* It is set going again as soon as it ends. */
@@ -565,9 +565,9 @@ st_move_progress(
 	struct buf complete;
 
 	buf_init(&complete, a);
-	for (uint32_t i = 0; i < g->n_members; i++)
-		if (is_complete(g, g->members[i]))
-			buf_le32(&complete, g->members[i]);
+	for (uint32_t i = 0; i < g->raft->n_members; i++)
+		if (is_complete(g, g->raft->members[i]))
+			buf_le32(&complete, g->raft->members[i]);
 	out->complete = buf_view(&complete);
 	if (g->gid.placement == CL_PLACEMENT_CATALOG || !wanted(g, &want))
 		return;
@@ -596,7 +596,7 @@ set_going(struct st_group *g)
 /* The groups that were found to be done, and in which ballots. */
 struct arrived {
 	struct st_group **groups;
-	struct st_ballot *ballots;
+	struct raft_term *ballots;
 	size_t n;
 };
 
@@ -605,9 +605,9 @@ struct arrived {
 static uint32_t
 likely_leader(const struct st_group *g)
 {
-	if (g->leader || g->promise.member == g->node->id.member)
-		return g->leader;
-	return g->promise.member;
+	if (g->raft->leader || g->raft->vote.member == g->node->id.member)
+		return g->raft->leader;
+	return g->raft->vote.member;
 }
 
 /* True when there is nothing to wait for. */
@@ -636,7 +636,7 @@ look(struct st_node *n, const struct cl_move *m, const struct st_refusal *who,
 			continue;
 		}
 		there->groups[there->n] = g;
-		there->ballots[there->n++] = g->ballot;
+		there->ballots[there->n++] = g->raft->term;
 	}
 	return done;
 }
@@ -670,7 +670,7 @@ st_move_serve(struct st_node *n, struct arena *a, const void *msg,
 	    st_rounds_gids(a, m->placement, m->slots, m->n_slots);
 	struct arrived there = {
 	    .groups = NEW_N(a, struct st_group *, m->n_slots + 1),
-	    .ballots = NEW_N(a, struct st_ballot, m->n_slots + 1)};
+	    .ballots = NEW_N(a, struct raft_term, m->n_slots + 1)};
 
 	st_rounds_unknown(a, m->slots, m->n_slots, out);
 	/* By an older catalog nothing might seem to be wanted. */

@@ -39,7 +39,7 @@ needs_retired(const struct st_group *g)
 static enum cl_slot_state
 state_of(struct st_group *g, uint64_t until_us)
 {
-	struct st_ballot ballot = g->ballot;
+	struct raft_term ballot = g->raft->term;
 
 	if (needs_retired(g))
 		return CL_SLOT_UNDER_WAY;

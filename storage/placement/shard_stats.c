@@ -27,7 +27,7 @@ applied_as_leader(const struct st_node *n)
 	for (size_t at = 0; (g = st_group_next(n, &at));)
 		if (g->state == ST_GROUP_LEADING &&
 		    g->gid.placement != CL_PLACEMENT_CATALOG)
-			sum += g->applied;
+			sum += g->raft->applied;
 	return sum;
 }
 

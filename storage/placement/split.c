@@ -72,9 +72,9 @@ quorum_keeps_up(const struct st_group *g)
 {
 	uint32_t ready = 0;
 
-	for (uint32_t i = 0; i < g->n_members; i++)
-		ready += st_replicate_keeps_up(g, g->members[i]);
-	return ready * 2 > g->n_members;
+	for (uint32_t i = 0; i < g->raft->n_members; i++)
+		ready += st_replicate_keeps_up(g, g->raft->members[i]);
+	return ready * 2 > g->raft->n_members;
 }
 
 /* st_propose_begin may wait for the clock, during which a part may come. */

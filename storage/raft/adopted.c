@@ -131,7 +131,7 @@ is_frozen(const struct sources *s, const struct st_group *source)
 static bool
 has_unapplied_leave(const struct st_group *g)
 {
-	for (uint64_t i = g->applied + 1; i <= g->last; i++) {
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
 		if (e->kind == ST_ENTRY_LEAVE ||
@@ -305,8 +305,8 @@ st_adopted_could_hold(struct st_group *g)
 uint32_t
 st_adopted_number(const struct st_group *g, uint64_t index)
 {
-	for (uint64_t i = index < g->last ? index : g->last; i > g->applied;
-	     i--)
+	for (uint64_t i = index < g->raft->last ? index : g->raft->last;
+	     i > g->raft->applied; i--)
 		if (st_group_pending(g, i)->entry.kind == ST_ENTRY_ADOPT)
 			return st_group_pending(g, i)->entry.version;
 	return g->owned.adopted;
@@ -318,7 +318,7 @@ st_adopted_is_behind(const struct st_group *g)
 	const struct cl_placement *p = placement_of(g->node->catalog.snap, g);
 
 	return p && p->adoptions.begun &&
-	       st_adopted_number(g, g->applied) <
+	       st_adopted_number(g, g->raft->applied) <
 		   cl_adoption_last(p, g->gid.slot);
 }
 
@@ -346,7 +346,7 @@ st_adopted_pending(const struct st_group *g)
 
 	if (!st_adopted_is_behind(g))
 		return NULL;
-	for (uint64_t i = g->applied + 1; i <= g->last; i++) {
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
 		if (e->kind == ST_ENTRY_ADOPT &&
@@ -396,7 +396,7 @@ st_adopted_await_catalog(struct st_group *g, uint64_t catalog)
 	const struct cl_catalog *c = g->node->catalog.snap;
 
 	if (cl_catalog_version(c) < catalog &&
-	    st_adopted_is_ahead(g, c, g->applied))
+	    st_adopted_is_ahead(g, c, g->raft->applied))
 		st_catalog_wait(g->node, catalog,
 		    world_mono_us(g->node->world) + CATALOG_US);
 }
@@ -417,7 +417,7 @@ needs_catalog(const struct st_group *g, bool adopt, uint64_t version)
 	const struct cl_catalog *c = g->node->catalog.snap;
 
 	return cl_catalog_version(c) < version &&
-	       (adopt || (st_adopted_is_ahead(g, c, g->last) &&
+	       (adopt || (st_adopted_is_ahead(g, c, g->raft->last) &&
 			     !mutate("adopted_by_old_catalog")));
 }
 
@@ -499,7 +499,7 @@ has_appended(struct st_node *n, const struct cl_placement *p, uint16_t target)
 	const struct st_group *g =
 	    st_group_open(n, gid, 0, world_mono_us(n->world) + OPEN_US, &why);
 
-	return !g || st_adopted_number(g, g->last) >= p->adoptions.begun;
+	return !g || st_adopted_number(g, g->raft->last) >= p->adoptions.begun;
 }
 
 static bool

@@ -83,7 +83,7 @@ st_apply_floor(const struct st_group *g)
 {
 	cl_stamp floor = g->floor;
 
-	for (uint64_t i = g->applied + 1; i <= g->committed; i++) {
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->committed; i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
 		if (e->kind == ST_ENTRY_FORGET && e->floor > floor)
@@ -530,7 +530,7 @@ st_logged_catalog(struct st_node *n)
 	if (!c || c->level < CL_FEATURE_CATALOG_FRESHNESS || !g ||
 	    !st_group_loaded(g) || !st_group_complete(g))
 		return 0;
-	for (uint64_t i = g->last; i > g->applied; i--)
+	for (uint64_t i = g->raft->last; i > g->raft->applied; i--)
 		if (changes_catalog(g, &st_group_pending(g, i)->entry) &&
 		    !mutate("catalog_log_ignored"))
 			return i;
@@ -669,7 +669,7 @@ choose_stuck_part(const struct st_group *g, struct job *j)
 	const struct st_tx *x;
 	struct buf key;
 
-	if (!p || p->e.index > g->trimmed ||
+	if (!p || p->e.index > g->raft->compacted ||
 	    p->e.deadline + STUCK_AFTER > g->applied_stamp)
 		return;
 	x = st_txns_find(g->txns, &p->e.txn);
@@ -693,7 +693,7 @@ prepare(
 	j->owned = g->owned;
 	j->incomplete = g->incomplete;
 	j->keeps = mutate("tombstones_apart") && !st_group_is_leader(g);
-	for (uint64_t i = g->applied + 1; i <= upto; i++) {
+	for (uint64_t i = g->raft->applied + 1; i <= upto; i++) {
 		const struct st_pending *p = st_group_pending(g, i);
 
 		if (j->n_entries == BATCH_ENTRIES ||
@@ -827,7 +827,7 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 		j->changed = n->changed;
 		/* On a full disk a deletion has to free space. */
 		j->history_index =
-		    st_keeps_history(n) ? g->applied + j->n_entries : 0;
+		    st_keeps_history(n) ? g->raft->applied + j->n_entries : 0;
 		if (submit(n, j) != ENGINE_FULL)
 			break;
 		if (n->state >= ST_NODE_STOPPED)
@@ -894,14 +894,14 @@ st_apply(struct st_group *g, uint64_t upto)
 {
 	struct st_scratch *s = st_scratch_new(g->node, "apply");
 	struct job j = {.arena = s->arena};
-	struct st_group_record r = {.ballot = g->applied_ballot,
-	    .applied = g->applied,
+	struct st_group_record r = {.ballot = g->raft->applied_term,
+	    .applied = g->raft->applied,
 	    .stamp = g->applied_stamp,
 	    .floor = g->floor,
 	    .catalog_version = g->catalog_version};
 	bool ok;
 
-	ASSERT(upto > g->applied);
+	ASSERT(upto > g->raft->applied);
 	prepare(g, &j, upto, &r);
 	if (mutate("apply_index_apart"))
 		ok = run(g, &j, true, false) && run(g, &j, false, true);
@@ -929,5 +929,5 @@ st_apply(struct st_group *g, uint64_t upto)
 		metric_add(M_NODE_TOMBSTONES_DROPPED, j.dropped);
 	}
 	st_scratch_free(s);
-	return ok ? r.applied : g->applied;
+	return ok ? r.applied : g->raft->applied;
 }

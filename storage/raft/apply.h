@@ -7,7 +7,7 @@
 
 /* The persisted state of a group ('G'). Format 2. */
 struct st_group_record {
-	struct st_ballot ballot; /* of the applied entry */
+	struct raft_term ballot; /* of the applied entry */
 	uint64_t applied;
 	cl_stamp stamp; /* of the applied entry */
 	cl_stamp floor;

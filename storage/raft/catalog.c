@@ -233,7 +233,7 @@ st_catalog_takes_part(struct st_node *n)
 	    mutate("former_voter_believed"))
 		return true;
 	/* Of the snapshot and the log the newer one knows. */
-	return g->last >= cl_catalog_version(n->catalog.snap) ||
+	return g->raft->last >= cl_catalog_version(n->catalog.snap) ||
 	       cl_slot_has(&p->slots[0], n->id.member);
 }
 
@@ -477,7 +477,7 @@ st_catalog_applied(struct st_node *n, struct st_group *g, uint64_t upto)
 {
 	struct arena *a = arena_new(n->arena, "catalog");
 
-	for (uint64_t i = g->applied + 1; i <= upto; i++) {
+	for (uint64_t i = g->raft->applied + 1; i <= upto; i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 		struct err *err;
 
@@ -611,8 +611,9 @@ st_catalog_addrs(struct st_node *n, struct arena *a)
 	const struct cl_placement *p =
 	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
 	const struct st_group *g = st_group_find(n, CL_PLACEMENT_CATALOG, 0);
-	uint32_t leader =
-	    g && st_group_loaded(g) && st_catalog_takes_part(n) ? g->leader : 0;
+	uint32_t leader = g && st_group_loaded(g) && st_catalog_takes_part(n)
+			      ? g->raft->leader
+			      : 0;
 	uint32_t voters = p && p->n_slots ? p->slots[0].n : 0;
 	struct buf b;
 

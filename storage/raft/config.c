@@ -6,6 +6,7 @@
 #include "storage/member/witness.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/txn/propose.h"
@@ -43,7 +44,7 @@ members_at_first(const struct st_group *g)
 bool
 st_config_votes(const struct st_group *g)
 {
-	return st_group_rank(g, g->node->id.member) < g->n_members;
+	return st_group_rank(g, g->node->id.member) < g->raft->n_members;
 }
 
 bool
@@ -65,13 +66,14 @@ st_config_may_lead(const struct st_group *g)
 	if (st_config_votes(g))
 		return true;
 	m = members_at_first(g);
-	return g->applied < g->last && st_members_has(&m, g->node->id.member);
+	return g->raft->applied < g->raft->last &&
+	       st_members_has(&m, g->node->id.member);
 }
 
 bool
 st_config_alone(const struct st_group *g)
 {
-	return g->n_members == 1 && st_config_votes(g);
+	return g->raft->n_members == 1 && st_config_votes(g);
 }
 
 /* The new voters of the catalog's group, when the entry changes them. */
@@ -123,8 +125,7 @@ st_config_appended(struct st_group *g, const struct st_entry *e)
 
 	if (!read_change(g, e, &m))
 		return;
-	g->n_members = m.n;
-	memcpy(g->members, m.ids, m.n * sizeof *m.ids);
+	raft_set_members(g->core, m.ids, m.n);
 	if (g->gid.placement == CL_PLACEMENT_CATALOG)
 		LOG(g->node->world, LOG_INFO, "catalog", "voters",
 		    "n=%u newest=%u", m.n, m.ids[m.n - 1]);
@@ -132,8 +133,7 @@ st_config_appended(struct st_group *g, const struct st_entry *e)
 		LOG(g->node->world, LOG_TRACE, "group", "members",
 		    "placement=%u slot=%u n=%u first=%u", g->gid.placement,
 		    g->gid.slot, m.n, m.ids[0]);
-	if (st_group_is_leader(g))
-		st_replicate_members(g);
+	st_group_drive(g);
 	cond_broadcast(&g->changed);
 }
 
@@ -149,9 +149,9 @@ st_config_load(struct st_group *g)
 {
 	struct st_members m = members_at_first(g);
 
-	g->n_members = m.n;
-	memcpy(g->members, m.ids, sizeof m.ids);
-	for (uint64_t i = g->applied + 1; i <= g->last; i++)
+	raft_set_members(g->core, m.ids, m.n);
+	st_group_drive(g);
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++)
 		st_config_appended(g, &st_group_pending(g, i)->entry);
 }
 
@@ -180,7 +180,7 @@ static enum cl_candidacy
 candidacy(const void *arg, uint32_t member)
 {
 	const struct st_group *g = arg;
-	bool votes = st_group_rank(g, member) < g->n_members;
+	bool votes = st_group_rank(g, member) < g->raft->n_members;
 
 	if (member == g->node->id.member)
 		return CL_VOTER_LEADS;
@@ -195,16 +195,16 @@ has_unapplied_change(const struct st_group *g)
 {
 	uint64_t logged = st_logged_catalog(g->node);
 
-	return g->applied < (logged ? logged : g->last);
+	return g->raft->applied < (logged ? logged : g->raft->last);
 }
 
 static bool
 has_members(const struct st_group *g, const struct cl_slot_map *s)
 {
-	for (uint32_t i = 0; i < g->n_members; i++)
-		if (!cl_slot_has(s, g->members[i]))
+	for (uint32_t i = 0; i < g->raft->n_members; i++)
+		if (!cl_slot_has(s, g->raft->members[i]))
 			return false;
-	return s->n == g->n_members;
+	return s->n == g->raft->n_members;
 }
 
 bool

@@ -273,7 +273,7 @@ has_backlog(const struct st_node *n)
 		return false;
 	for (size_t at = 0; (g = st_group_next(n, &at));)
 		if (g->state == ST_GROUP_LEADING)
-			entries += g->committed - g->applied;
+			entries += g->raft->committed - g->raft->applied;
 	return entries >= BACKLOG_ENTRIES || memory_is_short();
 }
 

@@ -245,7 +245,8 @@ static uint64_t
 requests_of(const struct st_group *g)
 {
 	uint64_t counted = g->load.single + g->load.wide + g->load.ordered;
-	uint64_t logged = g->last > g->idle.index ? g->last - g->idle.index : 0;
+	uint64_t logged =
+	    g->raft->last > g->idle.index ? g->raft->last - g->idle.index : 0;
 
 	return counted > logged ? counted : logged;
 }
@@ -263,12 +264,13 @@ st_demand_review(struct st_group *g, double rate, uint64_t elapsed_us)
 		return;
 	}
 	if (!idle->since_us) {
-		*idle = (struct st_idle){.since_us = now, .index = g->last};
+		*idle =
+		    (struct st_idle){.since_us = now, .index = g->raft->last};
 		return;
 	}
 	idle->excess +=
 	    (double)requests_of(g) - rate * (double)elapsed_us / 1e6;
-	idle->index = g->last;
+	idle->index = g->raft->last;
 	if (idle->excess < 0)
 		idle->excess = 0;
 	if (idle->excess > burst) {

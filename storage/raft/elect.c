@@ -4,6 +4,7 @@
 #include "base/probe.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/epoch.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
@@ -82,10 +83,10 @@ alive_before(struct st_group *g)
 {
 	uint32_t alive = 0;
 
-	for (uint32_t i = 0; i < g->n_members; i++) {
-		if (g->members[i] == g->node->id.member)
+	for (uint32_t i = 0; i < g->raft->n_members; i++) {
+		if (g->raft->members[i] == g->node->id.member)
 			break;
-		alive += st_link_leads(g, g->members[i]);
+		alive += st_link_leads(g, g->raft->members[i]);
 	}
 	return alive;
 }
@@ -94,10 +95,10 @@ alive_before(struct st_group *g)
 static uint32_t
 first_alive(struct st_group *g)
 {
-	for (uint32_t i = 0; i < g->n_members; i++)
-		if (g->members[i] == g->node->id.member ||
-		    st_link_leads(g, g->members[i]))
-			return g->members[i];
+	for (uint32_t i = 0; i < g->raft->n_members; i++)
+		if (g->raft->members[i] == g->node->id.member ||
+		    st_link_leads(g, g->raft->members[i]))
+			return g->raft->members[i];
 	return 0;
 }
 
@@ -106,9 +107,9 @@ st_group_turn(struct st_group *g)
 {
 	if (!st_group_complete(g))
 		return false;
-	if (g->leader)
-		return g->leader == g->node->id.member ||
-		       !st_link_leads(g, g->leader);
+	if (g->raft->leader)
+		return g->raft->leader == g->node->id.member ||
+		       !st_link_leads(g, g->raft->leader);
 	return alive_before(g) == 0;
 }
 
@@ -118,9 +119,10 @@ known_leader(struct st_group *g)
 {
 	struct st_node *n = g->node;
 
-	return g->leader && g->leader != n->id.member &&
-	       st_link_leads(g, g->leader) &&
-	       st_link_get(n, g->leader)->incarnation <= g->promise.incarnation;
+	return g->raft->leader && g->raft->leader != n->id.member &&
+	       st_link_leads(g, g->raft->leader) &&
+	       st_link_get(n, g->raft->leader)->incarnation <=
+		   g->raft->vote.incarnation;
 }
 
 uint32_t
@@ -128,7 +130,7 @@ st_group_follows(struct st_group *g)
 {
 	if (st_group_is_leader(g))
 		return g->node->id.member;
-	return known_leader(g) ? g->leader : 0;
+	return known_leader(g) ? g->raft->leader : 0;
 }
 
 static uint32_t
@@ -136,9 +138,9 @@ others_alive(const struct st_group *g)
 {
 	uint32_t alive = 0;
 
-	for (uint32_t i = 0; i < g->n_members; i++)
-		alive += g->members[i] != g->node->id.member &&
-			 st_link_alive(g->node, g->members[i]);
+	for (uint32_t i = 0; i < g->raft->n_members; i++)
+		alive += g->raft->members[i] != g->node->id.member &&
+			 st_link_alive(g->node, g->raft->members[i]);
 	return alive;
 }
 
@@ -148,7 +150,7 @@ others_alive(const struct st_group *g)
 static bool
 majority_alive(struct st_group *g)
 {
-	return (others_alive(g) + st_config_votes(g)) * 2 > g->n_members;
+	return (others_alive(g) + st_config_votes(g)) * 2 > g->raft->n_members;
 }
 
 bool
@@ -166,8 +168,8 @@ bound_until(struct st_group *g)
 	struct st_node *n = g->node;
 	uint64_t at = 0;
 
-	if (!mutate("lease_self_vote") && !g->released)
-		at = st_lease_given(n, &g->promise);
+	if (!mutate("lease_self_vote") && !g->raft->released)
+		at = st_lease_given(n, &g->raft->vote);
 	if (!st_config_alone(g) && n->vote_after_us > at)
 		at = n->vote_after_us;
 	return at;
@@ -188,7 +190,7 @@ not_before(struct st_group *g, uint64_t asked_us)
 cl_stamp
 st_group_term_floor(const struct st_group *g, cl_stamp read_bound)
 {
-	const struct st_ballot *last = &g->last_ballot;
+	const struct raft_term *last = &g->raft->last_term;
 	const struct st_node *n = g->node;
 
 	/* This process remembers what it has served (st_clock_serve). */
@@ -244,7 +246,7 @@ campaign_and_pause(struct st_group *g)
 static bool
 has_lost_leader(const struct st_group *g)
 {
-	const struct st_ballot *b = &g->promise;
+	const struct raft_term *b = &g->raft->vote;
 	struct st_node *n = g->node;
 
 	if (!b->member || st_config_alone(g))
@@ -291,8 +293,8 @@ stays_bound(struct st_group *g, uint64_t asked_us)
 {
 	struct st_node *n = g->node;
 
-	return !g->released &&
-	       st_lease_given(n, &g->promise) >
+	return !g->raft->released &&
+	       st_lease_given(n, &g->raft->vote) >
 		   asked_us + n->conf.leader_lease_us &&
 	       !mutate("waits_for_renewed_lease");
 }
@@ -350,7 +352,7 @@ await_leadership(struct st_node *n, struct st_gid gid, uint64_t catalog,
 		if (g->state == ST_GROUP_LEADING && st_group_heard(g))
 			return g;
 		if (known_leader(g))
-			return refuse(out, CL_REFUSE_LEADER, g->leader);
+			return refuse(out, CL_REFUSE_LEADER, g->raft->leader);
 		/* It could only wait: the others are asked. */
 		if (!st_group_heard(g))
 			return refuse(out, CL_REFUSE_LEADER, 0);
@@ -364,7 +366,8 @@ await_leadership(struct st_node *n, struct st_gid gid, uint64_t catalog,
 			continue;
 		}
 		if (stays_bound(g, asked))
-			return refuse(out, CL_REFUSE_LEADER, g->promise.member);
+			return refuse(
+			    out, CL_REFUSE_LEADER, g->raft->vote.member);
 		if (may_be_removed(g, asked)) {
 			CODE_PROBE("moving_replica_gives_up", true);
 			return refuse(out, CL_REFUSE_LEADER, 0);
@@ -374,12 +377,9 @@ await_leadership(struct st_node *n, struct st_gid gid, uint64_t catalog,
 		/* This member was out of the group for long, perhaps, and is
 		 * not told by itself. It counts once: who says it may be wrong.
 		 */
-		if (g->state == ST_GROUP_FOLLOWING && g->elsewhere) {
-			uint32_t leader = g->elsewhere;
-
-			g->elsewhere = 0;
-			return refuse(out, CL_REFUSE_LEADER, leader);
-		}
+		if (g->state == ST_GROUP_FOLLOWING && g->raft->hint)
+			return refuse(
+			    out, CL_REFUSE_LEADER, raft_take_hint(g->core));
 	}
 }
 
@@ -586,9 +586,10 @@ st_groups_succeed(struct st_node *n, uint32_t leader)
 	struct st_group *g;
 
 	for (size_t at = 0; (g = st_group_next(n, &at));) {
-		if ((g->leader ? g->leader : g->promise.member) != leader)
+		if ((g->raft->leader ? g->raft->leader
+				     : g->raft->vote.member) != leader)
 			continue;
-		g->leader = 0;
+		st_group_leader_gone(g, leader, NULL);
 		cond_broadcast(&g->changed);
 	}
 	replace_lost_leaders(n);
@@ -601,7 +602,7 @@ st_groups_have_successors(struct st_node *n)
 
 	for (size_t at = 0; (g = st_group_next(n, &at));)
 		if (st_group_is_leader(g) &&
-		    others_alive(g) * 2 <= g->n_members)
+		    others_alive(g) * 2 <= g->raft->n_members)
 			return false;
 	return !list_empty(&n->links) && !n->witness;
 }

@@ -70,17 +70,9 @@ void st_group_hand_over(struct st_group *g, uint32_t member);
 /* LEAD; false: not now, it is to be said again. */
 bool st_lead_serve(struct st_node *n, uint32_t from, const struct cl_lead *m);
 
-/* Who owns the ballot that was promised here leads in it no more, as it says
- * itself: its lease binds nobody, and somebody else may lead. */
-void st_group_released(struct st_group *g);
 /* For a replica that is being rebuilt: takes over a ballot that a leader has
  * handed to it, so that it can release that leader from its promise. */
 void st_group_decline(struct st_group *g);
-/* Another has a higher ballot: this one leads no more. */
-void st_higher_ballot(struct st_group *g, const struct st_ballot *b);
-/* Votes for, or acknowledges, another's ballot, which is on disk when
- * st_log_promised returns. */
-void st_group_promise(struct st_group *g, const struct st_ballot *b);
 
 /* `canvass`: only what it would say. */
 struct err *st_vote_serve(struct st_node *n, struct arena *a, uint32_t from,

@@ -1,11 +1,9 @@
 #include "storage/raft/follow.h"
 
-#include <inttypes.h>
-
-#include "base/log.h"
 #include "base/mutate.h"
 #include "storage/raft/adopted.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/pace.h"
 #include "storage/raft/room.h"
@@ -19,96 +17,49 @@
 
 /* One group's part of a frame on its way. */
 struct part {
-	const struct cl_append_head *head;
+	struct raft_append m;
+	struct st_gid gid;
 	const struct cl_append_entry *entries;
 	struct st_group *group;
-	struct st_ballot ballot;
 	struct cl_append_ack *ack;
 	struct st_adopted_frame frame;
-	uint64_t upto; /* to be flushed before it is acknowledged; 0: nothing */
+	bool accepted; /* the reply waits for the flush ... */
+	uint64_t upto; /* ... of the log up to here */
 };
 
 static void
-answer(struct part *p, enum cl_append_result result, uint64_t last)
+answer(struct part *p, enum raft_result result)
 {
-	const struct st_group *g = p->group;
+	struct raft_ack ack = {.result = result, .confirm = p->m.confirm};
 
-	p->ack->result = (uint8_t)result;
-	p->ack->last = last;
-	p->ack->confirm = p->head->confirm;
-	if (!g)
-		return;
-	p->ack->round = g->promise.round;
-	p->ack->member = g->promise.member;
-	p->ack->incarnation = g->promise.incarnation;
-	p->ack->applied = g->applied;
-	p->ack->applied_round = g->applied_ballot.round;
-	p->ack->applied_member = g->applied_ballot.member;
-	p->ack->applied_incarnation = g->applied_ballot.incarnation;
+	if (p->group)
+		ack = raft_reply(p->group->core, &p->m, result, p->upto);
+	*p->ack = st_ack_encode(&ack);
 }
 
-/* The ballot of an entry that is here and not known to be committed. */
-static const struct st_ballot *
-ballot_at(const struct st_group *g, uint64_t index)
-{
-	return index == g->applied ? &g->applied_ballot
-				   : &st_group_pending(g, index)->entry.ballot;
-}
-
-/* Does this log have the leader's entry `prev`? What is committed here is in
- * every leader's log. */
+/* The former leader's entries may still be on their way to the disk. */
 static bool
-has_prev(const struct st_group *g, const struct cl_append_head *h)
-{
-	struct st_ballot b = {
-	    h->prev_round, h->prev_member, h->prev_incarnation};
-
-	if (h->prev <= g->committed)
-		return true;
-	return h->prev <= g->last &&
-	       st_ballot_cmp(ballot_at(g, h->prev), &b) == 0;
-}
-
-/* Entries of an older leader that the present one does not have go; they may
- * still be on their way to disk. False when the log is another by then: a
- * second frame may have replaced them, and acknowledged what it brought. */
-static bool
-cut_from(struct part *p, uint64_t index)
+truncate_log(struct part *p, const struct raft_position *rival)
 {
 	struct st_group *g = p->group;
-	const struct st_place old = {*ballot_at(g, index), index};
+	enum raft_result result;
 
-	while (g->flushed < g->last) {
+	while (
+	    (result = raft_truncate(g->core, &p->m, rival)) == RAFT_PENDING) {
 		cond_wait_hard(&g->changed);
-		if (st_ballot_cmp(&g->promise, &p->ballot) != 0 ||
-		    g->resync.deaf || index <= g->committed)
-			return false;
-		if (!st_group_is_pending(g, &old) && !mutate("cut_unlooked"))
+		if (g->resync.deaf)
 			return false;
 	}
-	st_group_cut(g, index);
-	return true;
+	st_group_drive(g);
+	return result == RAFT_OK;
 }
 
-/* What the leader says of its commit index holds for what is known to be its
- * log. */
 static void
-take_commit(struct part *p)
+accept_upto(struct part *p, uint64_t index)
 {
-	struct st_group *g = p->group;
-	uint64_t index = p->head->commit;
-
-	if (p->upto > g->matched)
-		g->matched = p->upto;
-	if (index > g->matched)
-		index = g->matched;
-	if (p->head->applied > g->want_all)
-		g->want_all = p->head->applied;
-	if (index > g->committed)
-		g->committed = index;
-	st_group_committed(g);
-	if (p->head->keep > g->keep)
-		g->keep = p->head->keep;
+	p->upto = index;
+	raft_accept(p->group->core, &p->m, index);
+	st_group_drive(p->group);
 }
 
 /* An Adopt entry may have to wait until the entries before it are applied, so
@@ -121,9 +72,7 @@ admits(struct part *p, struct str bytes, uint64_t index)
 
 	if (verdict == ST_ADOPTED_TAKE)
 		return true;
-	p->upto = index - 1;
-	take_commit(p);
-	p->upto = 0;
+	accept_upto(p, index - 1);
 	if (verdict == ST_ADOPTED_SNAPSHOT)
 		st_resync_want(p->group, index - 1);
 	return false;
@@ -134,163 +83,118 @@ take_entry(
     struct part *p, struct arena *a, struct str bytes, uint64_t index, bool *ok)
 {
 	struct st_group *g = p->group;
-	struct st_entry e;
+	struct raft_position at = {.index = index}, rival;
+	enum raft_offer offer;
 
-	*ok = true;
-	if (index <= g->committed)
-		return NULL;
-	if (index <= g->last) {
+	/* The term matters only if the log has an uncommitted entry there. */
+	if (index > g->raft->committed && index <= g->raft->last) {
+		struct st_entry e;
+
 		TRY(st_entry_decode(a, bytes, &e));
-		if (st_ballot_cmp(ballot_at(g, index), &e.ballot) == 0)
-			return NULL;
-		*ok = cut_from(p, index);
-		if (!*ok)
-			return NULL; /* the leader sends again */
+		at.term = e.ballot;
 	}
-	*ok = admits(p, bytes, index) && st_room_to_follow(g, a, bytes);
+	offer = raft_offer(g->core, at, &rival);
+	*ok = true;
+	if (offer == RAFT_IS_STORED)
+		return NULL;
+	*ok = (offer == RAFT_IS_NEW || truncate_log(p, &rival)) &&
+	      admits(p, bytes, index) && st_room_to_follow(g, a, bytes);
 	return *ok ? st_group_take(g, a, bytes) : NULL;
 }
 
+/* The leader sends refused entries again after its next heartbeat. */
 static struct err *
 take_entries(struct part *p, struct arena *a)
 {
-	struct st_group *g = p->group;
-	const struct cl_append_head *h = p->head;
+	const struct raft_append *m = &p->m;
+	const uint32_t count = m->behind ? 0 : m->count;
+	bool ok = !count || !st_pace_is_swamped(p->group);
 
-	if (!has_prev(g, h)) {
-		answer(p, CL_APPEND_GAP,
-		    h->prev > g->last ? g->last : g->committed);
-		return NULL;
-	}
-	/* The leader sends them again after its next heartbeat. */
-	if (h->count && st_pace_is_swamped(g)) {
-		answer(p, CL_APPEND_REFUSED, 0);
-		return NULL;
-	}
-	for (uint32_t i = 0; i < h->count; i++) {
-		bool ok;
-
+	for (uint32_t i = 0; ok && i < count; i++)
 		TRY(take_entry(
-		    p, a, p->entries[i].bytes, h->prev + 1 + i, &ok));
-		if (!ok) {
-			answer(p, CL_APPEND_REFUSED, 0);
-			return NULL;
-		}
-	}
-	p->upto = h->prev + h->count;
-	take_commit(p);
-	answer(p, CL_APPEND_OK, p->upto);
+		    p, a, p->entries[i].bytes, m->prev.index + 1 + i, &ok));
+	p->accepted = ok;
+	if (ok)
+		accept_upto(p, m->behind ? p->group->raft->committed
+					 : m->prev.index + count);
+	else
+		answer(p, RAFT_REFUSED);
 	return NULL;
 }
 
-/* A leader's ballot as high as any seen here: this member follows it. Not when
- * that one has said that it leads no more: its last frames may come after, and
- * each would wait for the other to lead. */
-static bool
-acknowledge(struct part *p, uint32_t from)
+static enum raft_result
+check_head(struct part *p)
 {
 	struct st_group *g = p->group;
-	int order = st_ballot_cmp(&p->ballot, &g->promise);
+	enum raft_result result;
 
-	if (order < 0 ||
-	    (order == 0 && g->released && !mutate("released_is_followed"))) {
-		answer(p, CL_APPEND_BALLOT, 0);
-		return false;
-	}
-	if (order > 0)
-		st_group_promise(g, &p->ballot);
-	if (g->state >= ST_GROUP_CAMPAIGNING)
-		st_group_step_down(g);
-	if (g->leader != from) {
-		g->leader = from;
-		cond_broadcast(&g->changed);
-	}
-	return true;
-}
-
-/* The leader has no entries up to `prev` any more, and believes that this log
- * ends before it. What is committed here is in its log, so that it may be
- * wrong by now. */
-static struct err *
-take_behind(struct part *p)
-{
-	struct st_group *g = p->group;
-
-	if (g->committed > p->head->prev) {
-		p->upto = g->committed;
-		take_commit(p);
-		answer(p, CL_APPEND_OK, p->upto);
-		return NULL;
-	}
-	st_resync_want(g, p->head->prev);
-	answer(p, CL_APPEND_RESYNC, g->last);
-	return NULL;
+	if (!st_group_loaded(g) || g->ended)
+		return RAFT_REFUSED;
+	result = raft_follow(g->core, &p->m);
+	st_group_drive(g);
+	if (result != RAFT_PENDING)
+		return result;
+	if (g->resync.deaf)
+		return RAFT_RESYNC;
+	result = raft_match(g->core, &p->m);
+	if (result == RAFT_RESYNC)
+		st_resync_want(g, p->m.prev.index);
+	return result;
 }
 
 static struct err *
 begin_part(struct st_node *n, struct arena *a, uint32_t from, struct part *p,
     uint64_t catalog, uint64_t open_by_us)
 {
-	const struct cl_append_head *h = p->head;
-	struct st_gid gid = {h->placement, h->slot, h->epoch};
+	enum raft_result result = RAFT_REFUSED;
 	enum cl_refusal why;
-	struct st_group *g;
 
-	if (from != h->member)
+	if (from != p->m.term.member)
 		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 		    "entries of another member's term");
-	p->ballot = (struct st_ballot){h->round, h->member, h->incarnation};
 	/* A learner of the catalog does not know that it is one. */
-	if (gid.placement == CL_PLACEMENT_CATALOG)
+	if (p->gid.placement == CL_PLACEMENT_CATALOG)
 		st_catalog_learn(n);
-	g = n->state <= ST_NODE_SERVING
-		? st_group_open(n, gid, catalog, open_by_us, &why)
-		: NULL;
-	if (!g) {
-		answer(p, CL_APPEND_REFUSED, 0);
-		return NULL;
+	if (n->state <= ST_NODE_SERVING)
+		p->group = st_group_open(n, p->gid, catalog, open_by_us, &why);
+	if (p->group) {
+		p->frame = st_adopted_prepare(
+		    p->group, p->entries, p->m.count, catalog);
+		result = check_head(p);
 	}
-	p->group = g;
-	p->frame = st_adopted_prepare(g, p->entries, h->count, catalog);
-	if (!st_group_loaded(g) || g->ended) {
-		answer(p, CL_APPEND_REFUSED, 0);
-		return NULL;
-	}
-	if (!acknowledge(p, from))
-		return NULL;
-	if (g->resync.deaf) {
-		answer(p, CL_APPEND_RESYNC, g->last);
-		return NULL;
-	}
-	return h->behind ? take_behind(p) : take_entries(p, a);
+	if (result == RAFT_PENDING)
+		return take_entries(p, a);
+	answer(p, result);
+	return NULL;
 }
 
-/* Waits until what it promises is on disk. */
+static enum raft_result
+outcome(const struct part *p)
+{
+	return raft_acknowledge(
+	    p->group->core, &p->m, p->upto, p->group->incomplete);
+}
+
+/* Waits until the vote and the entries are on disk, and then replies. */
 static void
 end_part(struct part *p, uint64_t deadline_us)
 {
 	struct st_group *g = p->group;
+	enum raft_result result;
 
-	if (!g || p->ack->result != CL_APPEND_OK)
+	if (!p->accepted)
 		return;
-	if (g->promised < g->promises)
-		st_log_promised(g);
-	while (g->flushed < p->upto && !mutate("append_unflushed")) {
-		if (st_ballot_cmp(&g->promise, &p->ballot) != 0)
-			break;
+	st_log_promised(g);
+	while (outcome(p) == RAFT_PENDING)
 		cond_wait_hard(&g->changed);
-	}
-	while (p->head->applied && g->applied < p->head->applied)
+	while (g->raft->applied < p->m.applied)
 		if (cond_wait(&g->changed, deadline_us) != WAKE_EVENT)
 			break;
-	/* Another leader came meanwhile, and may have cut off what this one
-	 * sent. */
-	if (st_ballot_cmp(&g->promise, &p->ballot) != 0)
-		answer(p, CL_APPEND_BALLOT, 0);
-	else if (g->incomplete && !mutate("ack_while_resync"))
-		answer(p, CL_APPEND_RESYNC, g->last);
-	else
-		answer(p, CL_APPEND_OK, p->upto);
+	result = outcome(p);
+	/* A snapshot has replaced the log during the last wait. */
+	if (result == RAFT_PENDING)
+		result = g->incomplete ? RAFT_RESYNC : RAFT_REFUSED;
+	answer(p, result);
 	st_resync_wanted(g);
 }
 
@@ -310,13 +214,13 @@ st_append_serve(struct st_node *n, struct arena *a, uint32_t from,
 	for (uint32_t i = 0; i < m->n_groups; i++) {
 		struct part *p = &parts[i];
 
-		p->head = &m->groups[i];
+		p->m = st_append_decode(&m->groups[i], &p->gid);
 		p->entries = m->entries + at;
 		p->ack = &out->acks[i];
-		if (p->head->count > m->n_entries - at)
+		if (p->m.count > m->n_entries - at)
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "malformed append: entries are missing");
-		at += p->head->count;
+		at += p->m.count;
 		if (mutate("wait_for_each_group"))
 			open_by_us = world_mono_us(n->world) + WAIT_US;
 		TRY(begin_part(n, a, from, p, catalog, open_by_us));

@@ -12,6 +12,7 @@
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/journal.h"
 #include "storage/raft/link.h"
 #include "storage/raft/pace.h"
@@ -54,7 +55,7 @@ st_group_move(struct st_group *g, enum st_group_state to)
 	    "placement=%u slot=%u epoch=%u from=%s to=%s round=%" PRIu64
 	    " last=%" PRIu64,
 	    g->gid.placement, g->gid.slot, g->gid.epoch, state_names[g->state],
-	    state_names[to], g->promise.round, g->last);
+	    state_names[to], g->raft->vote.round, g->raft->last);
 	if (to == ST_GROUP_LEADING)
 		g->node->n_leading++;
 	else if (g->state == ST_GROUP_LEADING)
@@ -77,10 +78,10 @@ st_group_is_leader(const struct st_group *g)
 }
 
 bool
-st_group_leads(const struct st_group *g, const struct st_ballot *b)
+st_group_leads(const struct st_group *g, const struct raft_term *b)
 {
 	return g->state == ST_GROUP_LEADING &&
-	       st_ballot_cmp(&g->ballot, b) == 0;
+	       raft_term_cmp(&g->raft->term, b) == 0;
 }
 
 uint32_t
@@ -88,22 +89,21 @@ st_group_rank(const struct st_group *g, uint32_t member)
 {
 	uint32_t i = 0;
 
-	while (i < g->n_members && g->members[i] != member)
+	while (i < g->raft->n_members && g->raft->members[i] != member)
 		i++;
 	return i;
 }
 
-struct st_place
+struct raft_position
 st_group_log(const struct st_group *g)
 {
-	return (struct st_place){g->last_ballot, g->last};
+	return (struct raft_position){g->raft->last_term, g->raft->last};
 }
 
-struct st_place
+struct raft_position
 st_group_acknowledged(const struct st_group *g)
 {
-	return st_acknowledged(
-	    g->incomplete ? &g->resync.place : NULL, st_group_log(g));
+	return g->incomplete ? g->resync.place : st_group_log(g);
 }
 
 static struct str
@@ -141,6 +141,8 @@ new_group(struct st_node *n, struct st_gid gid)
 	g->magic = ST_GROUP_MAGIC;
 	g->node = n;
 	g->gid = gid;
+	g->core = raft_new(n->arena);
+	g->raft = raft_status(g->core);
 	cond_init(&g->changed, n->world);
 	cond_init(&g->settled, n->world);
 	list_init(&g->operations);
@@ -196,7 +198,7 @@ st_pending_unref(struct st_pending *p)
 struct st_pending *
 st_group_pending(const struct st_group *g, uint64_t index)
 {
-	ASSERT(index > g->applied && index <= g->last);
+	ASSERT(index > g->raft->applied && index <= g->raft->last);
 	return g->ring[index & (g->ring_size - 1)];
 }
 
@@ -207,7 +209,7 @@ grow_ring(struct st_group *g)
 	struct arena *a = g->state_arena ? g->state_arena : g->arena;
 	struct st_pending **ring = NEW_N(a, struct st_pending *, size);
 
-	for (uint64_t i = g->applied + 1; i <= g->last; i++)
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++)
 		ring[i & (size - 1)] = st_group_pending(g, i);
 	g->ring = ring;
 	g->ring_size = size;
@@ -239,14 +241,10 @@ add_pending(struct st_group *g, struct st_pending *p, bool write)
 {
 	const struct st_entry *e = &p->entry;
 
-	ASSERT(e->index == g->last + 1);
-	if (g->last - g->applied + 1 >= g->ring_size)
+	if (g->raft->last - g->raft->applied + 1 >= g->ring_size)
 		grow_ring(g);
 	g->ring[e->index & (g->ring_size - 1)] = p;
-	if (st_ballot_cmp(&e->ballot, &g->last_ballot) != 0)
-		g->term_start = e->index;
-	g->last = e->index;
-	g->last_ballot = e->ballot;
+	raft_append(g->core, (struct raft_position){e->ballot, e->index});
 	g->last_stamp = e->stamp;
 	/* A parallel commit is acknowledged with the stamp of a Prepare. */
 	if (e->kind == ST_ENTRY_PROPOSAL || e->kind == ST_ENTRY_DECIDE ||
@@ -315,8 +313,8 @@ st_group_append(struct st_group *g, const struct st_entry *entry)
 	ASSERT(st_group_is_leader(g));
 	ASSERT(e.stamp > g->last_stamp || mutate("stamp_below_group"));
 	ASSERT(st_group_allows(g, &e));
-	e.index = g->last + 1;
-	e.ballot = g->ballot;
+	e.index = g->raft->last + 1;
+	e.ballot = g->raft->term;
 	e.summed = e.n_writes &&
 		   st_catalog_has_level(g->node, CL_FEATURE_ROW_CHECKSUMS);
 	st_riders_board(g, p->arena, &e);
@@ -345,7 +343,7 @@ take(struct st_group *g, struct arena *a, struct str bytes, bool write)
 
 	p->bytes = arena_str(p->arena, bytes);
 	e = st_entry_decode(p->arena, p->bytes, &p->entry);
-	if (e || p->entry.index != g->last + 1) {
+	if (e || p->entry.index != g->raft->last + 1) {
 		e = e ? err_copy(a, e)
 		      : ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "an entry that does not follow");
@@ -377,46 +375,27 @@ end_pending(struct st_pending *p, enum st_fate fate)
 	}
 }
 
-/* The place of the newest entry that is left. */
-static void
-step_back(struct st_group *g, uint64_t last)
-{
-	const struct st_entry *e;
-
-	g->last = last;
-	g->last_ballot = g->applied_ballot;
-	g->last_stamp = g->applied_stamp;
-	if (last == g->applied)
-		return;
-	e = &st_group_pending(g, last)->entry;
-	g->last_ballot = e->ballot;
-	g->last_stamp = e->stamp;
-}
-
 void
-st_group_cut(struct st_group *g, uint64_t from)
+st_group_truncated(struct st_group *g, uint64_t old_last)
 {
-	uint64_t last = g->last;
+	const uint64_t last = g->raft->last;
 
-	ASSERT(from > g->committed && from > g->applied && from <= last);
-	ASSERT(g->flushed == last);
 	LOG(g->node->world, LOG_TRACE, "group", "cut",
 	    "placement=%u slot=%u from=%" PRIu64 " last=%" PRIu64,
-	    g->gid.placement, g->gid.slot, from, last);
-	for (uint64_t i = last; i >= from; i--) {
-		struct st_pending *p = st_group_pending(g, i);
+	    g->gid.placement, g->gid.slot, last + 1, old_last);
+	for (uint64_t i = old_last; i > last; i--) {
+		struct st_pending *p = g->ring[i & (g->ring_size - 1)];
 
 		end_pending(p, ST_LOST);
 		g->n_schemas_ahead -= is_of_schemas(&p->entry);
 		g->log_bytes -= p->bytes.len;
 		g->node->log.bytes -= p->bytes.len;
-		step_back(g, i - 1);
 		st_pending_unref(p);
 	}
-	g->flushed = g->last;
-	if (g->matched > g->last)
-		g->matched = g->last;
-	st_log_cut(g, from);
+	g->last_stamp = last == g->raft->applied
+			    ? g->applied_stamp
+			    : st_group_pending(g, last)->entry.stamp;
+	st_log_cut(g, last + 1);
 	st_config_load(g);
 }
 
@@ -433,14 +412,6 @@ st_pending_wait(struct st_pending *p)
 }
 
 /* ---- the way of an entry ---- */
-
-bool
-st_group_is_pending(const struct st_group *g, const struct st_place *at)
-{
-	return at->index > g->applied && at->index <= g->last &&
-	       st_ballot_cmp(&st_group_pending(g, at->index)->entry.ballot,
-		   &at->ballot) == 0;
-}
 
 static void
 observe_applied(struct st_group *g, const struct st_pending *p)
@@ -464,14 +435,14 @@ observe_applied(struct st_group *g, const struct st_pending *p)
 static void
 retire(struct st_group *g, uint64_t to)
 {
-	while (g->applied < to) {
-		struct st_pending *p = st_group_pending(g, g->applied + 1);
+	while (g->raft->applied < to) {
+		struct st_pending *p =
+		    st_group_pending(g, g->raft->applied + 1);
 
 		observe_applied(g, p);
 		g->n_schemas_ahead -= is_of_schemas(&p->entry);
 		st_pace_keep(p);
-		g->applied_ballot = p->entry.ballot;
-		g->applied++;
+		raft_applied(g->core, p->entry.index);
 		end_pending(p, ST_APPLIED);
 		st_riders_applied(g, &p->entry);
 		st_pending_unref(p);
@@ -484,12 +455,14 @@ retire(struct st_group *g, uint64_t to)
 static uint64_t
 may_apply(struct st_group *g)
 {
-	uint64_t index = g->committed < g->flushed ? g->committed : g->flushed;
+	uint64_t index = g->raft->committed < g->raft->flushed
+			     ? g->raft->committed
+			     : g->raft->flushed;
 
 	if (g->holds ||
 	    (g->gid.placement != CL_PLACEMENT_CATALOG &&
 		!g->node->catalog.followed && !mutate("index_catalog_behind")))
-		return g->applied;
+		return g->raft->applied;
 	if (g->stop_at && g->stop_at < index)
 		index = g->stop_at;
 	return g->node->witness ? st_witness_may_apply(g, index) : index;
@@ -499,7 +472,7 @@ may_apply(struct st_group *g)
 static void
 extend_timeline(struct st_group *g, uint64_t applied)
 {
-	if (!st_group_is_leader(g) || applied < g->term_start)
+	if (!st_group_is_leader(g) || applied < g->raft->term_start)
 		return;
 	/* Until an adoption, another leader acknowledges writes to its rows. */
 	if (g->applied_stamp < g->inherited_stamp)
@@ -527,8 +500,8 @@ apply_fiber(void *arg)
 	struct st_group *g = TAKE(struct st_group, arg, ST_GROUP_MAGIC);
 	uint64_t due = may_apply(g);
 
-	while (g->applied < may_apply(g) &&
-	       (g->applied < due || !st_pace_apply_later(g))) {
+	while (g->raft->applied < may_apply(g) &&
+	       (g->raft->applied < due || !st_pace_apply_later(g))) {
 		uint64_t applied, warmed;
 		bool bulk;
 
@@ -538,7 +511,7 @@ apply_fiber(void *arg)
 		if (warmed && may_apply(g) < warmed)
 			continue;
 		applied = st_apply(g, warmed ? warmed : due);
-		if (applied == g->applied)
+		if (applied == g->raft->applied)
 			break; /* the node stopped */
 		extend_timeline(g, applied);
 		st_results_applied(g->results, applied);
@@ -554,7 +527,7 @@ apply_fiber(void *arg)
 			st_replicate_applied_here(g);
 		/* Otherwise followers would apply it while they should flush
 		 * the next entry, which brings the commit index. */
-		if (bulk && applied == g->last && st_group_is_leader(g))
+		if (bulk && applied == g->raft->last && st_group_is_leader(g))
 			st_replicate_wake(g);
 		cond_broadcast(&g->changed);
 		if (g->node->witness)
@@ -568,37 +541,29 @@ apply_fiber(void *arg)
 void
 st_group_committed(struct st_group *g)
 {
-	if (g->applying || g->applied >= may_apply(g) || st_pace_apply_later(g))
+	if (g->applying || g->raft->applied >= may_apply(g) ||
+	    st_pace_apply_later(g))
 		return;
 	g->applying = true;
 	st_background(g->node, "apply", apply_fiber, g);
 }
 
 void
-st_group_flushed(struct st_group *g, uint64_t index)
+st_group_step_down(struct st_group *g)
 {
-	if (index <= g->flushed)
-		return;
-	ASSERT(index <= g->last);
-	g->flushed = index;
-	if (st_group_is_leader(g))
-		st_replicate_matched(g);
-	else
-		cond_broadcast(&g->changed);
-	st_group_committed(g);
+	raft_step_down(g->core);
+	st_group_drive(g);
 }
 
 void
-st_group_step_down(struct st_group *g)
+st_group_stepped_down(struct st_group *g)
 {
-	if (g->state < ST_GROUP_CAMPAIGNING)
-		return;
 	if (st_group_is_leader(g)) {
 		LOG(g->node->world, LOG_INFO, "group", "step_down",
 		    "placement=%u slot=%u round=%" PRIu64, g->gid.placement,
-		    g->gid.slot, g->ballot.round);
+		    g->gid.slot, g->raft->term.round);
 		metric_inc(M_NODE_STEP_DOWNS);
-		for (uint64_t i = g->applied + 1; i <= g->last; i++)
+		for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++)
 			end_pending(st_group_pending(g, i), ST_LOST);
 		st_results_abandon(g->results);
 		st_riders_drop(g);
@@ -607,7 +572,6 @@ st_group_step_down(struct st_group *g)
 		cond_broadcast(&g->settled);
 		st_replicate_stop(g);
 		st_journal_drop(g);
-		g->matched = g->committed;
 		/* The node must poll for the catalog from now on. */
 		if (g->gid.placement == CL_PLACEMENT_CATALOG)
 			cond_broadcast(&g->node->catalog.changed);
@@ -621,8 +585,8 @@ st_group_end(struct st_group *g)
 	if (g->ended || g->state == ST_GROUP_CLOSED)
 		return true;
 	st_group_step_down(g);
-	if (!st_group_loaded(g) || g->applying || g->flushed < g->last ||
-	    g->resync.running)
+	if (!st_group_loaded(g) || g->applying ||
+	    g->raft->flushed < g->raft->last || g->resync.running)
 		return false;
 	g->ended = g->resync.deaf = true;
 	g->holds++;
@@ -654,7 +618,7 @@ st_group_release(struct st_group *g)
 static void
 drop_pending(struct st_group *g)
 {
-	for (uint64_t i = g->applied + 1; i <= g->last; i++) {
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++) {
 		struct st_pending *p = st_group_pending(g, i);
 
 		end_pending(p, ST_LOST);
@@ -668,13 +632,10 @@ drop_pending(struct st_group *g)
 void
 st_group_reset(struct st_group *g, const struct st_group_record *r)
 {
-	ASSERT(g->holds && !g->applying && g->flushed == g->last);
-	ASSERT(r->applied >= g->applied && g->state == ST_GROUP_FOLLOWING);
+	ASSERT(g->holds && !g->applying && g->state == ST_GROUP_FOLLOWING);
 	drop_pending(g);
-	g->last = g->flushed = g->committed = g->applied = r->applied;
-	g->durable = g->trimmed = g->matched = g->moved_at = r->applied;
-	g->erased = g->trimmed;
-	g->last_ballot = g->applied_ballot = r->ballot;
+	raft_install(g->core, (struct raft_position){r->ballot, r->applied});
+	g->durable = g->erased = g->moved_at = r->applied;
 	g->last_stamp = g->applied_stamp = r->stamp;
 	note_write(g->node, r->stamp);
 	g->floor = r->floor;
@@ -696,7 +657,7 @@ bool
 st_group_complete(const struct st_group *g)
 {
 	return !g->incomplete && !g->resync.damaged &&
-	       (g->last || g->gid.epoch < CL_EPOCH_CONTINUED ||
+	       (g->raft->last || g->gid.epoch < CL_EPOCH_CONTINUED ||
 		   mutate("left_by_few"));
 }
 
@@ -833,8 +794,8 @@ st_group_logged(const struct st_group *g)
 {
 	struct st_owned o = g->owned;
 
-	for (uint64_t i = g->applied + 1; g->n_schemas_ahead && i <= g->last;
-	     i++)
+	for (uint64_t i = g->raft->applied + 1;
+	     g->n_schemas_ahead && i <= g->raft->last; i++)
 		st_owned_take(&o, &st_group_pending(g, i)->entry);
 	return o;
 }
@@ -876,8 +837,8 @@ st_group_schema(const struct st_group *g, uint32_t table)
 {
 	uint32_t version = st_group_applied_schema(g, table);
 
-	for (uint64_t i = g->applied + 1; g->n_schemas_ahead && i <= g->last;
-	     i++) {
+	for (uint64_t i = g->raft->applied + 1;
+	     g->n_schemas_ahead && i <= g->raft->last; i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 		struct st_schema left;
 
@@ -901,7 +862,7 @@ may_be_written(const struct st_group *g, uint32_t table)
 {
 	uint32_t examined = 0;
 
-	for (uint64_t i = g->applied + 1; i <= g->committed; i++) {
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->committed; i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
 		examined += 1 + e->n_writes;
@@ -921,9 +882,9 @@ uint64_t
 st_group_changes(const struct st_group *g, uint32_t table)
 {
 	struct {
-		struct st_ballot ballot;
+		struct raft_term ballot;
 		uint64_t writes;
-	} x = {g->ballot, g->writes[table % ST_GROUP_WRITES]};
+	} x = {g->raft->term, g->writes[table % ST_GROUP_WRITES]};
 
 	_Static_assert(sizeof x == 3 * sizeof(uint64_t),
 	    "hashed by its bytes: no padding");
@@ -948,7 +909,7 @@ st_group_txns(struct st_group *g)
 	if (!g->txns) {
 		g->txns = st_txns_new(
 		    g->state_arena ? g->state_arena : g->arena, &conf);
-		st_txns_loaded(g->txns, g->applied);
+		st_txns_loaded(g->txns, g->raft->applied);
 	}
 	return g->txns;
 }
@@ -985,7 +946,7 @@ st_groups_idle(const struct st_node *n)
 		/* What no majority will take stays in the log. */
 		if ((g->state == ST_GROUP_ELECTED ||
 			(g->state == ST_GROUP_LEADING &&
-			    g->applied < g->last)) &&
+			    g->raft->applied < g->raft->last)) &&
 		    st_group_heard(g))
 			return false;
 	}

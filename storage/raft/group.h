@@ -9,14 +9,12 @@
  *                               +----------- LEADING <-----------+ entry
  * applied
  *
- * A group serves exact reads and proposals only while LEADING.  Its entries
- * pass append, flush, commit and apply one after the other; with one member the
- * own flush is a majority.  A group is loaded by the first message for it and
- * costs nothing before; an idle one costs no message.
+ * The protocol's state is in raft/, and driver.h performs its actions. A group
+ * serves linearizable reads and proposals only while LEADING. Its entries pass
+ * append, flush, commit and apply in turn. It is loaded by the first message
+ * for it and costs nothing before; an idle one costs no message.
  *
- * Here: the log in memory and the way of an entry.  load.c reads a group from
- * disk, elect.c changes who leads, replicate.c sends entries, follow.c takes
- * them, link.c knows the other members. */
+ * This file has the entries in memory and the state machine's data. */
 #ifndef STORAGE_RAFT_GROUP_H
 #define STORAGE_RAFT_GROUP_H
 
@@ -26,7 +24,6 @@
 #include "storage/state/entry.h"
 #include "storage/state/locks.h"
 #include "storage/state/owned.h"
-#include "storage/state/raft.h"
 #include "storage/state/results.h"
 #include "storage/state/timeline.h"
 
@@ -65,29 +62,18 @@ void st_pending_unref(struct st_pending *p);
 
 #define ST_GROUP_WRITES 16u
 
-/* What the leader knows of another member (Raft's nextIndex and matchIndex). */
+/* The driver's data on a follower, in the same slot as Raft's progress. */
 struct st_progress {
+	const struct raft_follower *raft;
 	struct st_group *group;
 	struct st_link *link;
 	uint32_t member;
-	bool learner;       /* gets entries, and has no vote */
-	bool witness;       /* ... and never will (witness.h) */
-	bool probing;       /* one frame at a time, until its log matches */
-	bool probe_out;     /* that frame is under way */
-	bool resyncing;     /* stores entries, but its copy is incomplete */
-	uint64_t next;      /* to send */
-	uint64_t match;     /* flushed there */
-	uint64_t applied;   /* there, as last heard */
-	uint64_t commit;    /* last told */
+	bool witness;       /* a learner that never gets a vote (witness.h) */
 	uint64_t behind;    /* a committed index that it has not applied, ... */
 	uint64_t behind_us; /* ... committed then; 0: it lacks none */
-	uint64_t acked_us; /* when it was known to have acknowledged the ballot;
-			    * 0: not yet */
 	uint64_t current_us; /* it has all entries that were appended by then */
-	uint64_t confirm;    /* latest round that it confirmed */
-	uint64_t confirm_sent; /* latest round that was sent */
-	struct list dirty;     /* link.dirty: there is something to send */
-	struct list news;      /* link.news: the commit index moved */
+	struct list dirty;   /* link.dirty: there is something to send */
+	struct list news;    /* link.news: the commit index moved */
 };
 
 /* A copy that is made equal to the group's again (resync.h). */
@@ -100,8 +86,9 @@ struct st_resync {
 	bool deaf;        /* its log is about to be replaced */
 	bool running;
 	bool away; /* incomplete, and not to be completed here: not counted */
-	struct st_place place; /* begun: nothing above it was acknowledged */
-	uint64_t behind;       /* the leader has no entries up to here */
+	struct raft_position
+	    place;        /* begun: nothing above it was acknowledged */
+	uint64_t behind;  /* the leader has no entries up to here */
 	uint32_t asked;   /* how many members, to ask another one each time */
 	uint32_t hint;    /* who leads, as another member said; 0: nobody did */
 	uint32_t refused; /* who did not give, last */
@@ -149,10 +136,11 @@ struct st_group {
 	struct st_gid gid;
 	struct cond changed; /* state, leader, or what confirms a leader */
 
-	/* Members of this group, in order of preference to lead, by its newest
-	 * entry; and as of the applied ones, if these ever changed them. */
-	uint32_t members[CL_COPIES_MAX];
-	uint32_t n_members;
+	struct raft *core; /* only storage/raft/ reports events to it */
+	/* Its members are in the order of preference to lead. */
+	const struct raft_status *raft;
+
+	/* The members as of the applied entries, if these ever changed them. */
 	struct st_members changed_to;
 	uint64_t
 	    moved_at; /* no later entry changes members, or lets tables go */
@@ -161,48 +149,24 @@ struct st_group {
 	uint32_t offers;  /* in vain, since it handed over last */
 	/* Rises before and after a scrub has replicas rebuilt (scrub.c). */
 	uint32_t verdicts;
-	bool born;       /* it has state of its own here, be it empty */
-	bool incomplete; /* a resync is under way: rows are not the group's */
-	bool ended;      /* its placement is gone: st_group_end */
-	bool released;   /* who owns the promise says it leads no more */
-	uint32_t elsewhere;       /* who leads, as a voter said that refused */
-	uint64_t again_us;        /* no campaign before, whoever asks */
+	bool born;         /* it has state of its own here, be it empty */
+	bool incomplete;   /* a resync is under way: rows are not the group's */
+	bool ended;        /* its placement is gone: st_group_end */
+	uint64_t again_us; /* no campaign before, whoever asks */
 	uint64_t closed_until_us; /* no new work until then; 0: none waits */
-	struct st_heard {
-		uint32_t member;
-		struct st_ballot promise;
-	} heard[CL_COPIES_MAX]; /* what others answered to candidates here */
 	struct st_resync resync;
-
-	struct st_ballot promise; /* voted for or acknowledged; goes to disk
-				   * before an answer that relies on it */
-	uint64_t promises;        /* how often it changed */
-	uint64_t promised;        /* the change that is on disk */
-	struct st_ballot ballot;  /* in which this member leads */
-	uint64_t rounds_seen;     /* no lower round can win */
-	uint32_t leader;          /* of the promise's ballot; 0: not known */
 
 	/* The last leader that handed over to this member, and the highest
 	 * snapshot that it had served. */
-	struct st_ballot handed_by;
+	struct raft_term handed_by;
 	cl_stamp served;
 
-	uint64_t term_start; /* index of this term's first entry */
-	uint64_t led_us;     /* since when this member leads it */
-	uint64_t last;       /* index of the newest entry */
-	struct st_ballot last_ballot;
+	uint64_t led_us; /* since when this member leads it */
 	cl_stamp last_stamp;
-	uint64_t flushed;
+	uint64_t durable; /* applied and flushed */
 	uint64_t
-	    matched; /* follower: the leader's log up to here is this one */
-	uint64_t committed;
-	uint64_t applied;
-	struct st_ballot applied_ballot;
-	uint64_t durable;   /* applied and flushed */
-	uint64_t trimmed;   /* entries up to it are gone */
-	uint64_t erased;    /* ... also from disk, where parts may need them */
-	uint64_t keep;      /* every member has the entries up to here */
-	uint64_t log_bytes; /* of entries since trimmed, about */
+	    erased; /* compacted on disk too, where parts may need entries */
+	uint64_t log_bytes; /* of entries that are not compacted, about */
 	cl_stamp applied_stamp;
 	cl_stamp floor;
 	uint64_t catalog_version; /* last entry that changed the catalog */
@@ -254,10 +218,8 @@ struct st_group {
 		double excess;     /* recent requests above the idle rate */
 	} idle;
 
-	struct st_progress peers[CL_COPIES_MAX + CL_WITNESSES_MAX];
-	uint32_t n_peers;  /* of the others, learners included */
-	uint64_t confirm;  /* rounds asked for */
-	uint64_t want_all; /* every member is to apply up to here */
+	struct st_progress peers[RAFT_FOLLOWERS_MAX];
+	uint32_t n_peers; /* of the others, learners included */
 	uint64_t
 	    quiet_us; /* leader with work: since when no majority answers */
 
@@ -313,11 +275,11 @@ bool st_group_loaded(const struct st_group *g);
 /* This member leads it, be it not serving yet. */
 bool st_group_is_leader(const struct st_group *g);
 /* After a wait: still leading in that ballot? */
-bool st_group_leads(const struct st_group *g, const struct st_ballot *b);
+bool st_group_leads(const struct st_group *g, const struct raft_term *b);
 /* Rank in the order of members; n_members when it is none. */
 uint32_t st_group_rank(const struct st_group *g, uint32_t member);
-struct st_place st_group_log(const struct st_group *g);
-struct st_place st_group_acknowledged(const struct st_group *g);
+struct raft_position st_group_log(const struct st_group *g);
+struct raft_position st_group_acknowledged(const struct st_group *g);
 
 /* Gives the entry its index and ballot, and starts it on its way; the caller
  * has a reference and waits with st_pending_wait, or drops it. The stamp is
@@ -330,23 +292,17 @@ struct err *st_group_take(
 /* The same for one that was read from this member's own disk. */
 struct err *st_group_restore(
     struct st_group *g, struct arena *a, struct str bytes);
-/* Entries from `from` on are not the group's: forgets them. None of them is
- * committed, and all are written. */
-void st_group_cut(struct st_group *g, uint64_t from);
+/* Forgets the entries that Raft has truncated, up to `old_last`. */
+void st_group_truncated(struct st_group *g, uint64_t old_last);
 /* In a fiber, deaf to cancel: its fate. Drops the reference. */
 enum st_fate st_pending_wait(struct st_pending *p);
 /* One that is in the log and not applied. */
 struct st_pending *st_group_pending(const struct st_group *g, uint64_t index);
-/* Is that very entry among those not yet applied? Then all before it are the
- * same, too (Raft 5.3). */
-bool st_group_is_pending(const struct st_group *g, const struct st_place *at);
 
 /* Notes that other leaders have written the group's rows up to its last entry,
  * in an earlier term or before an adoption. */
 void st_group_inherit(struct st_group *g);
 
-/* The log pipeline says: entries up to `index` are flushed here. */
-void st_group_flushed(struct st_group *g, uint64_t index);
 /* The commit index may have moved: applies what it allows. */
 void st_group_committed(struct st_group *g);
 /* The node knows the newest catalog since its start: what waited for that is
@@ -363,9 +319,10 @@ void st_group_reset(struct st_group *g, const struct st_group_record *r);
 /* May the copy be read, or lead? Not one that has nothing, of a group that went
  * on with what others had. */
 bool st_group_complete(const struct st_group *g);
-/* A leader, or who was about to be one, is none any more. Its proposers are
- * told that they do not know. */
+/* Ends this replica's term or campaign. */
 void st_group_step_down(struct st_group *g);
+/* Raft has ended it. Proposers learn that their outcomes are unknown. */
+void st_group_stepped_down(struct st_group *g);
 /* It is no more: nothing is applied, written or led from now on. False: it is
  * still at work; again later. The struct stays, for fibers that wait with it.
  */

@@ -2,13 +2,13 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
-#include "storage/raft/replicate.h"
+#include "storage/raft/driver.h"
 #include "storage/runtime/record.h"
 
 /* ---- the granter ---- */
 
 uint64_t
-st_lease_given(struct st_node *n, const struct st_ballot *b)
+st_lease_given(struct st_node *n, const struct raft_term *b)
 {
 	const struct st_link *l;
 
@@ -23,8 +23,8 @@ st_lease_given(struct st_node *n, const struct st_ballot *b)
 }
 
 void
-st_lease_lost(struct st_group *g, const struct st_ballot *was,
-    const struct st_ballot *now)
+st_lease_lost(struct st_group *g, const struct raft_term *was,
+    const struct raft_term *now)
 {
 	struct st_link *l;
 	struct st_lost *x = NULL;
@@ -81,34 +81,25 @@ st_lease_list_lost(struct st_link *l, struct arena *a, const struct cl_beat *m,
 bool
 st_lease_ok(const struct st_group *g)
 {
-	struct st_grant grants[CL_COPIES_MAX];
-	size_t n = 0;
-
-	if (!st_group_is_leader(g))
-		return false;
-	for (uint32_t i = 0; i < g->n_peers; i++) {
-		const struct st_progress *p = &g->peers[i];
-
-		if (!p->learner)
-			grants[n++] = (struct st_grant){p->link->grant_sent_us,
-			    p->link->grant_until_us, p->acked_us};
-	}
-	return st_lease_holds(grants, n, world_mono_us(g->node->world));
-}
-
-bool
-st_group_confirmed(const struct st_group *g, uint64_t round)
-{
-	uint32_t n = 1;
+	struct raft_grant grants[RAFT_FOLLOWERS_MAX];
 
 	for (uint32_t i = 0; i < g->n_peers; i++)
-		n += !g->peers[i].learner && g->peers[i].confirm >= round;
-	return n * 2 > g->n_members;
+		grants[i] = (struct raft_grant){g->peers[i].link->grant_sent_us,
+		    g->peers[i].link->grant_until_us};
+	return raft_lease_holds(g->core, grants, world_mono_us(g->node->world));
+}
+
+uint64_t
+st_group_ask_quorum(struct st_group *g)
+{
+	raft_confirm(g->core);
+	st_group_drive(g);
+	return g->raft->confirm;
 }
 
 bool
 st_groups_confirm(struct st_group *const *groups,
-    const struct st_ballot *ballots, size_t count, uint64_t deadline_us)
+    const struct raft_term *ballots, size_t count, uint64_t deadline_us)
 {
 	bool all = true;
 
@@ -119,22 +110,21 @@ st_groups_confirm(struct st_group *const *groups,
 			return false;
 		/* A read names its group once for each key. */
 		if ((i && g == groups[i - 1]) || st_lease_ok(g) ||
-		    g->n_members == 1)
+		    g->raft->n_members == 1)
 			continue;
 		all = false;
 		if (g->node->conf.leader_lease_us)
 			metric_inc(M_NODE_LEASES_OVER);
-		g->confirm++;
-		st_replicate_wake(g);
+		(void)st_group_ask_quorum(g);
 	}
 	if (all)
 		return true;
 	metric_inc(M_NODE_CONFIRMS);
 	for (size_t i = 0; i < count; i++) {
 		struct st_group *g = groups[i];
-		uint64_t round = g->confirm;
+		uint64_t round = g->raft->confirm;
 
-		while (!st_group_confirmed(g, round)) {
+		while (!raft_confirmed(g->core, round)) {
 			if (!st_group_leads(g, &ballots[i]))
 				return false;
 			if (st_lease_ok(g))
@@ -150,7 +140,7 @@ st_groups_confirm(struct st_group *const *groups,
 
 bool
 st_group_confirm(
-    struct st_group *g, const struct st_ballot *b, uint64_t deadline_us)
+    struct st_group *g, const struct raft_term *b, uint64_t deadline_us)
 {
 	return st_groups_confirm(&g, b, 1, deadline_us);
 }

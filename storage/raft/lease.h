@@ -1,7 +1,8 @@
 /* Leases: until when a leader may answer reads alone, and until when those who
  * granted that vote for nobody else (doc/internals/leases.md).  The
  * figures come with heartbeats and stand in struct st_link; what is decided by
- * them is in raft.h.  Without a valid lease a majority confirms the leader. */
+ * them is in raft/read.c.  Without a valid lease a majority confirms the
+ * leader. */
 #ifndef STORAGE_RAFT_LEASE_H
 #define STORAGE_RAFT_LEASE_H
 
@@ -13,10 +14,10 @@ void st_lease_open(struct st_node *n);
 
 /* Until when (monotonic) this node may vote for nobody but the owner of that
  * ballot; 0: it may. */
-uint64_t st_lease_given(struct st_node *n, const struct st_ballot *b);
+uint64_t st_lease_given(struct st_node *n, const struct raft_term *b);
 /* This node went from ballot `was` of another member to `now`. */
-void st_lease_lost(struct st_group *g, const struct st_ballot *was,
-    const struct st_ballot *now);
+void st_lease_lost(struct st_group *g, const struct raft_term *was,
+    const struct raft_term *now);
 /* The losses that the sender of a heartbeat has yet to hear of; a list that
  * does not fit grants nothing. */
 void st_lease_list_lost(struct st_link *l, struct arena *a,
@@ -24,14 +25,14 @@ void st_lease_list_lost(struct st_link *l, struct arena *a,
 
 /* Does the leader's lease on the group hold now? */
 bool st_lease_ok(const struct st_group *g);
-/* Has a majority confirmed the leader in that round, or a later one? */
-bool st_group_confirmed(const struct st_group *g, uint64_t round);
+/* Starts a ReadIndex round, and returns it for raft_confirmed. */
+uint64_t st_group_ask_quorum(struct st_group *g);
 /* In a fiber: after reads, is this member still the leader, by its lease or by
  * a majority that says so? False: not, or not known by the deadline. */
 bool st_group_confirm(
-    struct st_group *g, const struct st_ballot *b, uint64_t deadline_us);
+    struct st_group *g, const struct raft_term *b, uint64_t deadline_us);
 /* The same for many; all their rounds are under way together. */
 bool st_groups_confirm(struct st_group *const *groups,
-    const struct st_ballot *ballots, size_t count, uint64_t deadline_us);
+    const struct raft_term *ballots, size_t count, uint64_t deadline_us);
 
 #endif

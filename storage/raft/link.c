@@ -8,6 +8,7 @@
 #include "storage/facts.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/delay.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/read_bound.h"
@@ -138,42 +139,24 @@ st_link_incarnation(struct st_link *l, uint32_t incarnation)
 	l->up_us = world_mono_us(l->node->world);
 	l->grant_sent_us = l->grant_until_us = 0;
 	l->lost_seen = 0;
-	while ((g = next_led(l->node, &at))) {
-		struct st_progress *p = st_replicate_peer(g, l->member);
-
-		if (!p)
-			continue;
-		p->acked_us = 0;
-		/* It may have lost what it had applied, and what it knew to be
-		 * committed: it is told, be the group idle or not. */
-		p->applied = 0;
-		p->probing = true;
-	}
+	while ((g = next_led(l->node, &at)))
+		raft_follower_restarted(g->core, l->member);
 }
 
-/* The leader's commit index, as far as this log is known to be its: in that
- * very ballot, since the same leader may have been deposed and elected again,
- * with other entries behind what this member took from it before. */
 static void
 take_commit(struct st_node *n, uint32_t from, uint32_t incarnation,
     const struct cl_group_index *c, struct cl_group_index *applied)
 {
-	struct st_group *g = st_group_find(n, c->placement, c->slot);
-	uint64_t index;
+	struct st_group *g = st_group_exactly(
+	    n, (struct st_gid){c->placement, c->slot, c->epoch});
+	struct raft_term term = {c->round, from, incarnation};
 
 	*applied = *c;
 	applied->index = 0;
-	if (!g || !st_group_loaded(g) || g->gid.epoch != c->epoch ||
-	    g->state != ST_GROUP_FOLLOWING || g->promise.member != from ||
-	    g->promise.incarnation != incarnation ||
-	    (g->promise.round != c->round && !mutate("commit_any_ballot")))
+	if (!g || !raft_heartbeat(g->core, &term, c->index))
 		return;
-	index = c->index < g->matched ? c->index : g->matched;
-	if (index > g->committed) {
-		g->committed = index;
-		st_group_committed(g);
-	}
-	applied->index = g->applied;
+	st_group_drive(g);
+	applied->index = g->raft->applied;
 }
 
 /* It stepped down everywhere and will lead nothing again: no lease binds to it,
@@ -249,10 +232,12 @@ take_lost(struct st_node *n, const struct cl_beaten *m)
 		const struct cl_group_ballot *x = &m->lost[i];
 		struct st_group *g = st_group_exactly(
 		    n, (struct st_gid){x->placement, x->slot, x->epoch});
-		struct st_ballot b = {x->round, x->member, x->incarnation};
+		struct raft_term b = {x->round, x->member, x->incarnation};
 
-		if (g && !mutate("lease_deaf"))
-			st_higher_ballot(g, &b);
+		if (!g || mutate("lease_deaf"))
+			continue;
+		raft_term_seen(g->core, &b);
+		st_group_drive(g);
 	}
 }
 
@@ -263,18 +248,12 @@ take_applied(struct st_link *l, const struct cl_beaten *m)
 		const struct cl_group_index *x = &m->applied[i];
 		struct st_group *g =
 		    st_group_find(l->node, x->placement, x->slot);
-		struct st_progress *p;
 
 		if (!g || g->gid.epoch != x->epoch || !st_group_is_leader(g) ||
-		    g->ballot.round != x->round)
+		    g->raft->term.round != x->round)
 			continue;
-		p = st_replicate_peer(g, l->member);
-		if (p && x->index <= g->applied)
-			st_replicate_applied(g, p, x->index);
-		/* It does not follow, as a new process that has not loaded the
-		 * group: it hears of it with the nudge after this beat. */
-		if (p && x->index == 0)
-			p->probing = true;
+		raft_heartbeat_replied(g->core, l->member, x->index);
+		st_group_drive(g);
 	}
 }
 
@@ -303,7 +282,7 @@ take_beaten(struct st_link *l, const struct cl_beaten *m)
 	if (m->granted && m->sent > l->grant_sent_us) {
 		l->grant_sent_us = m->sent;
 		l->grant_until_us =
-		    from + st_lease_span(n->conf.leader_lease_us);
+		    from + raft_lease_span(n->conf.leader_lease_us);
 	}
 }
 
@@ -324,12 +303,11 @@ list_news(struct st_link *l, struct arena *a, struct cl_beat *m)
 		    LIST_ENTRY(at, struct st_progress, news);
 		const struct st_group *g = p->group;
 
-		p->commit = g->committed;
-		if (p->applied < g->committed)
+		if (p->raft->applied < g->raft->committed)
 			list_push(&l->news, &p->news);
 		m->commits[m->n_commits++] =
 		    (struct cl_group_index){g->gid.placement, g->gid.slot,
-			g->gid.epoch, g->ballot.round, g->committed};
+			g->gid.epoch, g->raft->term.round, g->raft->committed};
 	}
 }
 
@@ -506,10 +484,12 @@ st_group_heard(const struct st_group *g)
 	struct st_node *n = g->node;
 	uint32_t hear = 0;
 
-	for (uint32_t i = 0; i < g->n_members && hear * 2 <= g->n_members; i++)
-		hear += g->members[i] == n->id.member ||
-			overdue_us(st_link_get(n, g->members[i])) < SILENT_US;
-	return hear * 2 > g->n_members;
+	for (uint32_t i = 0;
+	     i < g->raft->n_members && hear * 2 <= g->raft->n_members; i++)
+		hear +=
+		    g->raft->members[i] == n->id.member ||
+		    overdue_us(st_link_get(n, g->raft->members[i])) < SILENT_US;
+	return hear * 2 > g->raft->n_members;
 }
 
 /* A leader with work under way that no majority answers. */
@@ -523,15 +503,15 @@ check_quiet(struct st_node *n)
 	while ((g = next_led(n, &at))) {
 		uint32_t alive = 1;
 
-		if (g->applied == g->last &&
-		    st_group_confirmed(g, g->confirm)) {
+		if (g->raft->applied == g->raft->last &&
+		    raft_confirmed(g->core, g->raft->confirm)) {
 			g->quiet_us = 0;
 			continue;
 		}
 		for (uint32_t i = 0; i < g->n_peers; i++)
-			alive += !g->peers[i].learner &&
+			alive += !g->peers[i].raft->learner &&
 				 answers(g->peers[i].link, now);
-		if (alive * 2 > g->n_members)
+		if (alive * 2 > g->raft->n_members)
 			g->quiet_us = 0;
 		else if (!g->quiet_us)
 			g->quiet_us = now;

@@ -76,7 +76,7 @@ struct st_link {
 	 * that it knows; numbered. */
 	struct st_lost {
 		struct st_gid gid;
-		struct st_ballot ballot;
+		struct raft_term ballot;
 		uint64_t number;
 	} * lost;
 	uint32_t n_lost, cap_lost;

@@ -138,7 +138,7 @@ take_sessions(struct st_group *g, struct arena *a, const struct load *l)
 		TRY(st_results_load(
 		    a, g->results, (const uint8_t *)id.p, p->value));
 	}
-	st_results_loaded(g->results, g->applied);
+	st_results_loaded(g->results, g->raft->applied);
 	return NULL;
 }
 
@@ -173,7 +173,7 @@ take_txns(struct st_group *g, struct arena *a, const struct load *l)
 			    a, st_group_txns(g), buf_view(&key), p->value));
 		}
 	if (g->txns)
-		st_txns_loaded(g->txns, g->applied);
+		st_txns_loaded(g->txns, g->raft->applied);
 	return NULL;
 }
 
@@ -189,7 +189,7 @@ take_entries(struct st_group *g, struct arena *a, const struct load *l)
 	if (x || !l->sound)
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "the log of slot %u is damaged after entry %" PRIu64,
-		    g->gid.slot, g->last);
+		    g->gid.slot, g->raft->last);
 	return NULL;
 }
 
@@ -197,16 +197,13 @@ take_entries(struct st_group *g, struct arena *a, const struct load *l)
 static struct err *
 take_promise(struct st_group *g, struct arena *a, const struct load *l)
 {
-	struct st_ballot b = {0};
+	struct raft_term b = {0};
 
 	if (l->promise.len && !st_promise_get(l->promise, &b))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "the stored vote of slot %u is corrupt", g->gid.slot);
-	g->promise =
-	    st_ballot_cmp(&b, &g->last_ballot) > 0 ? b : g->last_ballot;
-	g->rounds_seen = g->promise.round;
-	g->promises = g->promised = 0;
-	g->born = l->record.len || l->promise.len || g->last;
+	raft_start(g->core, b);
+	g->born = l->record.len || l->promise.len || g->raft->last;
 	return NULL;
 }
 
@@ -236,16 +233,15 @@ take_pass(struct st_group *g, struct arena *a, const struct load *l)
 		    "the record of a resync of slot %u is malformed",
 		    g->gid.slot);
 	if (g->incomplete)
-		g->resync.place = (struct st_place){pass.ballot, pass.begun};
+		g->resync.place =
+		    (struct raft_position){pass.ballot, pass.begun};
 	return NULL;
 }
 
 static void
 take_record(struct st_group *g, const struct st_group_record *r)
 {
-	g->last = g->committed = g->applied = g->durable = r->applied;
-	g->matched = g->moved_at = r->applied;
-	g->last_ballot = g->applied_ballot = r->ballot;
+	g->durable = g->moved_at = r->applied;
 	g->last_stamp = g->applied_stamp = r->stamp;
 	g->floor = r->floor;
 	g->catalog_version = r->catalog_version;
@@ -254,9 +250,7 @@ take_record(struct st_group *g, const struct st_group_record *r)
 	g->schemas = NULL;
 	g->ring = NULL;
 	g->ring_size = 0;
-	g->log_bytes = g->keep = 0;
-	g->leader = 0;
-	g->ballot = (struct st_ballot){0};
+	g->log_bytes = 0;
 }
 
 static struct err *
@@ -275,13 +269,15 @@ load_group(struct st_group *g, struct arena *a, struct str *corrupt)
 		    "the state record of slot %u is malformed", g->gid.slot);
 	take_record(g, &r);
 	*corrupt = l.corrupt;
-	g->trimmed = g->erased = l.first ? l.first - 1 : r.applied;
+	raft_open(g->core, g->node->id.member, g->node->id.incarnation,
+	    (struct raft_position){r.ballot, r.applied},
+	    l.first ? l.first - 1 : r.applied);
+	g->erased = g->raft->compacted;
 	TRY(take_sessions(g, a, &l));
 	TRY(take_schemas(g, a, &l));
 	TRY(take_txns(g, a, &l));
 	TRY(take_entries(g, a, &l));
 	TRY(take_promise(g, a, &l));
-	g->flushed = g->last;
 	TRY(take_pass(g, a, &l));
 	TRY(take_members(g, a, &l));
 	/* An incomplete copy knows no catalog: others are asked. */

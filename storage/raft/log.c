@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/link.h"
 #include "storage/raft/logfile.h"
 #include "storage/runtime/generation.h"
@@ -139,7 +140,7 @@ take_item(struct batch *b, struct st_log_item *item)
 }
 
 static void
-encode_promise(struct arena *a, struct step *s, const struct st_ballot *ballot)
+encode_promise(struct arena *a, struct step *s, const struct raft_term *ballot)
 {
 	struct buf key, value;
 
@@ -211,8 +212,9 @@ beyond(const struct st_group *g)
 	for (uint32_t i = 0; i < g->n_peers; i++) {
 		const struct st_progress *p = &g->peers[i];
 
-		if (p->resyncing && p->next >= 2 && p->next - 2 < to)
-			to = p->next - 2;
+		if (p->raft->resyncing && p->raft->next >= 2 &&
+		    p->raft->next - 2 < to)
+			to = p->raft->next - 2;
 	}
 	return to;
 }
@@ -222,11 +224,11 @@ beyond(const struct st_group *g)
 static bool
 follows_sound_leader(const struct st_group *g)
 {
-	if (!g->leader || g->leader == g->node->id.member ||
-	    !st_link_alive(g->node, g->leader))
+	if (!g->raft->leader || g->raft->leader == g->node->id.member ||
+	    !st_link_alive(g->node, g->raft->leader))
 		return false;
-	return (st_ballot_cmp(&g->last_ballot, &g->promise) == 0 &&
-		   g->last > g->term_start) ||
+	return (raft_term_cmp(&g->raft->last_term, &g->raft->vote) == 0 &&
+		   g->raft->last > g->raft->term_start) ||
 	       mutate("relay_follower_compacts");
 }
 
@@ -248,18 +250,12 @@ static uint64_t
 trim_to(const struct st_group *g)
 {
 	const struct st_node *n = g->node;
-	uint64_t keep = g->keep;
+	uint64_t keep = raft_replicated(g->core);
 
-	if (g->n_members <= 1 && !g->n_peers)
+	if (g->raft->n_members <= 1 && !g->n_peers)
 		return g->durable;
 	if (n->log.bytes > n->conf.log_retention && !may_have_to_relay(g))
 		return beyond(g);
-	if (st_group_is_leader(g)) {
-		keep = g->last;
-		for (uint32_t i = 0; i < g->n_peers; i++)
-			if (g->peers[i].match < keep)
-				keep = g->peers[i].match;
-	}
 	if (keep)
 		keep--;
 	return keep < g->durable ? keep : g->durable;
@@ -268,7 +264,7 @@ trim_to(const struct st_group *g)
 static void
 drop_log_bytes(struct st_group *g, uint64_t entries)
 {
-	uint64_t all = g->last - g->trimmed, bytes;
+	uint64_t all = g->raft->last - g->raft->compacted, bytes;
 
 	bytes = entries >= all ? g->log_bytes : g->log_bytes / all * entries;
 	g->log_bytes -= bytes;
@@ -281,7 +277,7 @@ static uint64_t
 erase_to(const struct st_group *g, uint64_t to)
 {
 	const struct st_part *p = st_txns_oldest_in_log(g->txns);
-	uint64_t most = g->erased + (to - g->trimmed) + ERASE_STEP;
+	uint64_t most = g->erased + (to - g->raft->compacted) + ERASE_STEP;
 
 	if (p && p->e.index <= to && !mutate("part_entry_erased"))
 		to = p->e.index - 1;
@@ -299,11 +295,13 @@ take_trims(struct st_log *l, struct batch *b)
 
 		if (!st_group_loaded(g))
 			continue;
-		erased = erase_to(g, to > g->trimmed ? to : g->trimmed);
-		if (to > g->trimmed) {
-			ASSERT(to <= g->durable && g->durable <= g->applied);
-			drop_log_bytes(g, to - g->trimmed);
-			g->trimmed = to;
+		erased = erase_to(
+		    g, to > g->raft->compacted ? to : g->raft->compacted);
+		if (to > g->raft->compacted) {
+			ASSERT(
+			    to <= g->durable && g->durable <= g->raft->applied);
+			drop_log_bytes(g, to - g->raft->compacted);
+			raft_compacted(g->core, to);
 		}
 		if (erased <= g->erased)
 			continue;
@@ -327,7 +325,7 @@ note_applied(struct st_log *l, struct list *flushing)
 		struct st_group *g =
 		    LIST_ENTRY(at, struct st_group, applied_link);
 
-		g->durable_next = g->applied;
+		g->durable_next = g->raft->applied;
 		list_push(flushing, &g->applied_link);
 	}
 }
@@ -335,9 +333,9 @@ note_applied(struct st_log *l, struct list *flushing)
 static void
 want_trim(struct st_node *n, struct st_group *g, uint64_t at_least)
 {
-	bool due = trim_to(g) >= g->trimmed + at_least ||
-		   (g->erased < g->trimmed && st_group_loaded(g) &&
-		       erase_to(g, g->trimmed) > g->erased);
+	bool due = trim_to(g) >= g->raft->compacted + at_least ||
+		   (g->erased < g->raft->compacted && st_group_loaded(g) &&
+		       erase_to(g, g->raft->compacted) > g->erased);
 
 	if (!due || list_linked(&g->trim_link))
 		return;
@@ -356,7 +354,7 @@ applied_are_durable(struct st_node *n, struct list *flushing)
 
 		g->durable = g->durable_next;
 		/* It was applied again meanwhile. */
-		if (g->applied > g->durable)
+		if (g->raft->applied > g->durable)
 			list_push(&n->log.applied, &g->applied_link);
 		want_trim(n, g, g->log_bytes < TRIM_BYTES ? TRIM_AT : 1);
 	}
@@ -415,13 +413,14 @@ flushed(struct st_log_item *item)
 	switch (item->kind) {
 	case ST_LOG_ENTRY:
 		/* Cut off meanwhile, it is no entry of the group any more. */
-		if (item->index <= g->last)
-			st_group_flushed(g, item->index);
+		if (item->index <= g->raft->last)
+			raft_flushed(g->core, item->index);
+		st_group_drive(g);
 		st_pending_unref(CONTAINER(item, struct st_pending, item));
 		break;
 	case ST_LOG_PROMISE:
-		g->promised = item->index;
-		cond_broadcast(&g->changed);
+		raft_vote_flushed(g->core, item->index);
+		st_group_drive(g);
 		arena_free(item->arena);
 		break;
 	case ST_LOG_CUT:
@@ -471,7 +470,8 @@ gathers(const struct st_node *n, const struct st_gather *gather)
 		    LIST_ENTRY(at, struct st_log_item, link);
 
 		bytes += bytes_of(item).len;
-		if (item->kind != ST_LOG_ENTRY || item->group->n_members != 1 ||
+		if (item->kind != ST_LOG_ENTRY ||
+		    item->group->raft->n_members != 1 ||
 		    !st_group_is_leader(item->group) ||
 		    ++count >= gather->wanted || bytes >= RUN_BYTES)
 			return false;
@@ -544,7 +544,7 @@ st_log_add(struct st_node *n, struct st_log_item *item)
 
 	list_push(&n->log.queue, &item->link);
 	if (item->kind != ST_LOG_ENTRY || g->state != ST_GROUP_LEADING ||
-	    g->n_members == 1)
+	    g->raft->n_members == 1)
 		st_log_hurry(n);
 	else if (first)
 		cond_signal(&n->log.more);
@@ -569,7 +569,7 @@ add(struct st_group *g, enum st_log_kind kind, uint64_t index)
 	item->group = g;
 	item->arena = a;
 	item->index = index;
-	item->ballot = g->promise;
+	item->ballot = g->raft->vote;
 	st_log_add(g->node, item);
 }
 
@@ -580,20 +580,17 @@ st_log_cut(struct st_group *g, uint64_t from)
 }
 
 void
-st_log_promise(struct st_group *g)
+st_log_promise(struct st_group *g, uint64_t number)
 {
-	g->promises++;
-	if (mutate("vote_unflushed"))
-		g->promised = g->promises;
-	add(g, ST_LOG_PROMISE, g->promises);
+	add(g, ST_LOG_PROMISE, number);
 }
 
 void
 st_log_promised(struct st_group *g)
 {
-	uint64_t number = g->promises;
+	uint64_t number = g->raft->votes;
 
-	while (g->promised < number)
+	while (g->raft->votes_flushed < number)
 		cond_wait_hard(&g->changed);
 }
 

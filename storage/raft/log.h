@@ -25,7 +25,7 @@ struct st_log_item {
 	struct st_group *group;
 	struct arena *arena; /* of a cut or a promise: its own */
 	uint64_t index;      /* of the entry; a promise's number */
-	struct st_ballot ballot;
+	struct raft_term ballot;
 };
 
 void st_log_start(struct st_node *n);
@@ -36,7 +36,7 @@ void st_log_add(struct st_node *n, struct st_log_item *item);
 void st_log_hurry(struct st_node *n);
 void st_log_cut(struct st_group *g, uint64_t from);
 /* Queues the group's present promise; st_log_promised waits for it. */
-void st_log_promise(struct st_group *g);
+void st_log_promise(struct st_group *g, uint64_t number);
 /* In a fiber: until the promise that the group has now is on disk. */
 void st_log_promised(struct st_group *g);
 /* The group applied something: its log may be trimmed once that is flushed. */

@@ -78,7 +78,7 @@ slowness(const struct st_link *l, uint64_t now)
 static bool
 can_acknowledge(const struct st_progress *p)
 {
-	return !p->learner && !p->probing && !p->resyncing;
+	return !p->raft->learner && !p->raft->probing && !p->raft->resyncing;
 }
 
 /* The follower's place in the order from which the quorum is chosen. Among
@@ -119,15 +119,15 @@ st_pace_urgency(const struct st_progress *p)
 {
 	const struct st_group *g = p->group;
 	const struct st_node *n = g->node;
-	uint32_t enough = st_group_rank(g, n->id.member) < g->n_members;
+	uint32_t enough = st_group_rank(g, n->id.member) < g->raft->n_members;
 
-	if (!is_paced(g) || p->probing || g->state != ST_GROUP_LEADING ||
+	if (!is_paced(g) || p->raft->probing || g->state != ST_GROUP_LEADING ||
 	    n->state != ST_NODE_SERVING)
 		return ST_SEND_NOW;
-	if (p->learner)
+	if (p->raft->learner)
 		return ST_SEND_SPARE;
 	enough += count_ahead(p);
-	return enough * 2 > g->n_members ? ST_SEND_SPARE : ST_SEND_NEEDED;
+	return enough * 2 > g->raft->n_members ? ST_SEND_SPARE : ST_SEND_NEEDED;
 }
 
 void
@@ -227,8 +227,9 @@ lowest_wanted(const struct st_group *g, uint64_t first)
 	for (uint32_t i = 0; i < g->n_peers; i++) {
 		const struct st_progress *p = &g->peers[i];
 
-		if (!p->probing && p->next >= first && p->next < lowest)
-			lowest = p->next;
+		if (!p->raft->probing && p->raft->next >= first &&
+		    p->raft->next < lowest)
+			lowest = p->raft->next;
 	}
 	return lowest;
 }
@@ -275,13 +276,13 @@ st_pace_keep(struct st_pending *p)
 		return;
 	}
 	p->refs++;
-	p->item.ballot = g->applied_ballot;
+	p->item.ballot = g->raft->applied_term;
 	log->cached_bytes += arena_bytes(p->arena);
 	list_push(kept, &p->item.link);
 }
 
 const struct st_pending *
-st_pace_kept(const struct st_group *g, uint64_t index, struct st_ballot *before)
+st_pace_kept(const struct st_group *g, uint64_t index, struct raft_term *before)
 {
 	if (!g->pace)
 		return NULL;
@@ -331,8 +332,9 @@ can_wait(const struct st_group *g)
 {
 	return g->state == ST_GROUP_FOLLOWING && is_paced(g) &&
 	       !g->node->witness && g->node->state == ST_NODE_SERVING &&
-	       !g->incomplete && !g->stop_at && g->applied >= g->want_all &&
-	       g->applied >= g->moved_at;
+	       !g->incomplete && !g->stop_at &&
+	       g->raft->applied >= g->raft->want_all &&
+	       g->raft->applied >= g->moved_at;
 }
 
 static uint32_t
@@ -382,16 +384,16 @@ is_load(const struct st_group *g, uint64_t index)
 static bool
 has_only_loads(struct st_group *g)
 {
-	if (g->committed - g->applied > LOADS_MAX)
+	if (g->raft->committed - g->raft->applied > LOADS_MAX)
 		return false;
 	/* The transaction that filled the table is often settled during the
 	 * build. That entry changes no row, so it can wait behind a load. */
-	for (uint64_t i = g->applied + 1; i <= g->committed; i++)
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->committed; i++)
 		if (!is_load(g, i) &&
-		    (i == g->applied + 1 ||
+		    (i == g->raft->applied + 1 ||
 			st_group_pending(g, i)->entry.kind != ST_ENTRY_SETTLED))
 			return false;
-	g->pace->last_load = g->committed;
+	g->pace->last_load = g->raft->committed;
 	return true;
 }
 
@@ -411,7 +413,8 @@ st_pace_apply_later(struct st_group *g)
 		return false;
 	p = pace_of(g);
 	now = world_mono_us(g->node->world);
-	if (now >= p->apply_after_us || st_pace_is_bulk(g, g->committed)) {
+	if (now >= p->apply_after_us ||
+	    st_pace_is_bulk(g, g->raft->committed)) {
 		uint64_t period =
 		    now < p->read_until_us ? APPLY_READ_US : APPLY_US;
 
@@ -432,12 +435,13 @@ st_pace_apply_later(struct st_group *g)
 bool
 st_pace_is_swamped(const struct st_group *g)
 {
-	uint64_t count = g->committed - g->applied, bytes = 0;
+	uint64_t count = g->raft->committed - g->raft->applied, bytes = 0;
 
 	if (count < BACKLOG_SAMPLES || g->node->witness || g->incomplete)
 		return false;
 	for (uint64_t i = 0; i < BACKLOG_SAMPLES; i++) {
-		uint64_t index = g->committed - i * count / BACKLOG_SAMPLES;
+		uint64_t index =
+		    g->raft->committed - i * count / BACKLOG_SAMPLES;
 
 		bytes += arena_bytes(st_group_pending(g, index)->arena);
 	}

@@ -44,8 +44,8 @@ st_read_bound_take(struct st_link *l, const struct cl_beaten *m)
 static cl_stamp
 granted_by(const struct st_progress *p)
 {
-	return !p->learner && p->acked_us &&
-		       p->link->read_bound_sent_us > p->acked_us
+	return !p->raft->learner && p->raft->acked_us &&
+		       p->link->read_bound_sent_us > p->raft->acked_us
 		   ? p->link->read_bound
 		   : 0;
 }
@@ -54,11 +54,12 @@ static bool
 has_quorum(const struct st_group *g, cl_stamp bound)
 {
 	const struct st_node *n = g->node;
-	uint32_t grants = st_group_rank(g, n->id.member) < g->n_members;
+	uint32_t grants = st_group_rank(g, n->id.member) < g->raft->n_members;
 
 	for (uint32_t i = 0; i < g->n_peers; i++)
 		grants += granted_by(&g->peers[i]) >= bound;
-	return grants * 2 > g->n_members || mutate("read_bound_ungranted");
+	return grants * 2 > g->raft->n_members ||
+	       mutate("read_bound_ungranted");
 }
 
 /* The leader's own grant is its flushed clock bound. */

@@ -4,8 +4,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
-#include "base/mutate.h"
-#include "storage/raft/elect.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/logfile.h"
 #include "storage/raft/pace.h"
 #include "storage/raft/riders.h"
@@ -40,24 +39,21 @@ mark_as(struct st_progress *p, enum st_urgency u, size_t bytes)
 	st_pace_want(p->link, u, bytes);
 }
 
-static void
-mark(struct st_progress *p)
+void
+st_replicate_send(struct st_progress *p)
 {
 	mark_as(p, ST_SEND_NOW, 0);
 }
 
-static void
-add_peer(struct st_group *g, uint32_t member, bool learner)
+void
+st_replicate_added(struct st_group *g, uint32_t slot, uint32_t member)
 {
-	struct st_progress *p = &g->peers[g->n_peers++];
-
-	ASSERT(g->n_peers <= CL_COPIES_MAX + CL_WITNESSES_MAX);
-	*p = (struct st_progress){.group = g,
-	    .link = st_link_get(g->node, member),
-	    .member = member,
-	    .learner = learner,
-	    .probing = true,
-	    .next = g->last + 1};
+	ASSERT(slot == g->n_peers);
+	g->peers[g->n_peers++] =
+	    (struct st_progress){.raft = &g->raft->followers[slot],
+		.group = g,
+		.link = st_link_get(g->node, member),
+		.member = member};
 }
 
 struct st_progress *
@@ -69,9 +65,8 @@ st_replicate_peer(struct st_group *g, uint32_t member)
 	return NULL;
 }
 
-/* Takes one out; the last one takes its place. */
-static void
-drop_peer(struct st_group *g, uint32_t i)
+void
+st_replicate_removed(struct st_group *g, uint32_t i)
 {
 	struct st_progress *p = &g->peers[i], *last = &g->peers[--g->n_peers];
 	bool dirty = list_linked(&last->dirty), news = list_linked(&last->news);
@@ -83,29 +78,18 @@ drop_peer(struct st_group *g, uint32_t i)
 	list_del(&last->dirty);
 	list_del(&last->news);
 	*p = *last;
+	p->raft = &g->raft->followers[i];
 	if (dirty)
-		mark(p);
+		st_replicate_send(p);
 	if (news)
 		list_push(&p->link->news, &p->news);
 }
 
-void
-st_replicate_members(struct st_group *g)
+static void
+drop_peer(struct st_group *g, uint32_t slot)
 {
-	/* Who was taken out would keep the log from being cut. */
-	for (uint32_t i = g->n_peers; i-- > 0;) {
-		struct st_progress *p = &g->peers[i];
-		bool votes = st_group_rank(g, p->member) < g->n_members;
-
-		if (!votes && !p->learner)
-			drop_peer(g, i);
-		else
-			p->learner = !votes;
-	}
-	for (uint32_t i = 0; i < g->n_members; i++)
-		if (g->members[i] != g->node->id.member &&
-		    !st_replicate_peer(g, g->members[i]))
-			add_peer(g, g->members[i], false);
+	raft_remove_learner(g->core, slot);
+	st_group_drive(g);
 }
 
 void
@@ -113,7 +97,7 @@ st_replicate_keep(struct st_group *g, const uint32_t *listed, uint32_t n)
 {
 	for (uint32_t i = g->n_peers; i-- > 0;) {
 		const struct st_progress *p = &g->peers[i];
-		bool stays = !p->learner || p->witness;
+		bool stays = !p->raft->learner || p->witness;
 
 		for (uint32_t k = 0; k < n; k++)
 			stays |= listed[k] == p->member;
@@ -139,22 +123,17 @@ st_replicate_witnesses(struct st_group *g, const uint32_t *ids, uint32_t n)
 	for (uint32_t i = 0; i < n; i++) {
 		if (st_replicate_peer(g, ids[i]))
 			continue;
-		add_peer(g, ids[i], true);
+		(void)st_replicate_learner(g, ids[i]);
 		g->peers[g->n_peers - 1].witness = true;
-		mark(&g->peers[g->n_peers - 1]);
 	}
 }
 
 void
 st_replicate_start(struct st_group *g)
 {
-	g->n_peers = 0;
 	g->all_applied = 0;
 	g->sample_index = 0;
 	g->quiet_us = 0;
-	g->confirm = 0;
-	g->want_all = 0;
-	st_replicate_members(g);
 }
 
 void
@@ -189,7 +168,7 @@ want_frame(struct st_group *g, bool awaited, size_t bytes)
 		struct st_progress *p = &g->peers[i];
 
 		/* The answer to the probe brings it back. */
-		if (!p->probing || !p->probe_out)
+		if (!p->raft->probing || !p->raft->probe_out)
 			mark_as(p, awaited ? st_pace_urgency(p) : ST_SEND_SPARE,
 			    bytes);
 	}
@@ -198,8 +177,8 @@ want_frame(struct st_group *g, bool awaited, size_t bytes)
 void
 st_replicate_appended(struct st_group *g, size_t bytes)
 {
-	want_frame(
-	    g, !only_resolves(&st_group_pending(g, g->last)->entry), bytes);
+	want_frame(g,
+	    !only_resolves(&st_group_pending(g, g->raft->last)->entry), bytes);
 }
 
 void
@@ -211,13 +190,13 @@ st_replicate_want_frame(struct st_group *g, bool awaited)
 void
 st_replicate_hurry(struct st_group *g)
 {
-	if (g->state != ST_GROUP_LEADING || g->committed == g->last)
+	if (g->state != ST_GROUP_LEADING || g->raft->committed == g->raft->last)
 		return;
 	st_log_hurry(g->node);
 	for (uint32_t i = 0; i < g->n_peers; i++) {
 		struct st_progress *p = &g->peers[i];
 
-		if (!p->probing && p->next <= g->last)
+		if (!p->raft->probing && p->raft->next <= g->raft->last)
 			mark_as(p, st_pace_urgency(p), 0);
 	}
 }
@@ -226,18 +205,14 @@ void
 st_replicate_wake(struct st_group *g)
 {
 	for (uint32_t i = 0; i < g->n_peers; i++)
-		mark(&g->peers[i]);
+		st_replicate_send(&g->peers[i]);
 }
 
 bool
 st_replicate_learner(struct st_group *g, uint32_t member)
 {
-	struct st_progress *p = st_replicate_peer(g, member);
-
-	if (!p) {
-		add_peer(g, member, true);
-		mark(&g->peers[g->n_peers - 1]);
-	}
+	raft_add_learner(g->core, member);
+	st_group_drive(g);
 	return st_replicate_keeps_up(g, member);
 }
 
@@ -248,9 +223,10 @@ st_replicate_keeps_up(const struct st_group *g, uint32_t member)
 		const struct st_progress *p = &g->peers[i];
 
 		if (p->member == member)
-			return st_link_alive(g->node, member) && p->match &&
-			       !p->resyncing && !p->probing &&
-			       (p->match + NEAR >= g->committed ||
+			return st_link_alive(g->node, member) &&
+			       p->raft->match && !p->raft->resyncing &&
+			       !p->raft->probing &&
+			       (p->raft->match + NEAR >= g->raft->committed ||
 				   p->current_us + NEAR_US >
 				       world_mono_us(g->node->world));
 	}
@@ -266,55 +242,21 @@ note_behind(struct st_progress *p)
 {
 	const struct st_group *g = p->group;
 
-	if (p->behind_us && p->applied < p->behind)
+	if (p->behind_us && p->raft->applied < p->behind)
 		return;
-	p->behind = g->committed;
+	p->behind = g->raft->committed;
 	p->behind_us =
-	    p->applied < p->behind ? world_mono_us(g->node->world) : 0;
+	    p->raft->applied < p->behind ? world_mono_us(g->node->world) : 0;
 }
 
-static void
-tell_commit(struct st_group *g)
+void
+st_replicate_committed(struct st_group *g)
 {
 	for (uint32_t i = 0; i < g->n_peers; i++) {
 		note_behind(&g->peers[i]);
 		if (!list_linked(&g->peers[i].news))
 			list_push(&g->peers[i].link->news, &g->peers[i].news);
 	}
-}
-
-static void
-commit_to(struct st_group *g, uint64_t committed)
-{
-	ASSERT(committed <= g->last && g->applied <= committed);
-	if (committed == g->committed)
-		return;
-	g->committed = committed;
-	tell_commit(g);
-	st_group_committed(g);
-}
-
-void
-st_replicate_matched(struct st_group *g)
-{
-	uint64_t match[CL_COPIES_MAX], committed;
-	size_t n = 0;
-
-	for (uint32_t i = 0; i < g->n_members; i++) {
-		const struct st_progress *p;
-
-		if (g->members[i] == g->node->id.member) {
-			match[n++] = g->flushed;
-			continue;
-		}
-		p = st_replicate_peer(g, g->members[i]);
-		match[n++] = p && !p->resyncing ? p->match : 0;
-	}
-	if (!n)
-		return;
-	committed = st_commit_index(
-	    g->committed, st_majority_index(match, n), g->term_start);
-	commit_to(g, committed);
 }
 
 /* Every member has applied up to `least`: the stamp that goes with it, by the
@@ -327,7 +269,7 @@ note_all_applied(struct st_group *g, uint64_t least)
 		g->sample_index = 0;
 	}
 	if (!g->sample_index) {
-		g->sample_index = g->applied;
+		g->sample_index = g->raft->applied;
 		g->sample_stamp = g->applied_stamp;
 	}
 	/* The newest one needs no other to follow it. */
@@ -338,38 +280,29 @@ note_all_applied(struct st_group *g, uint64_t least)
 void
 st_replicate_applied_here(struct st_group *g)
 {
-	uint64_t least = g->applied;
+	uint64_t least = g->raft->applied;
 
 	/* A witness goes by its log alone, and may be away for long. */
 	for (uint32_t i = 0; i < g->n_peers; i++)
-		if (!g->peers[i].witness && g->peers[i].applied < least)
-			least = g->peers[i].applied;
+		if (!g->peers[i].witness && g->peers[i].raft->applied < least)
+			least = g->peers[i].raft->applied;
 	note_all_applied(g, least);
 	st_pace_release(g);
 }
 
 void
-st_replicate_applied(
-    struct st_group *g, struct st_progress *p, uint64_t applied)
+st_replicate_applied(struct st_progress *p)
 {
-	if (applied <= p->applied)
-		return;
-	p->applied = applied;
 	note_behind(p);
-	st_replicate_applied_here(g);
-	cond_broadcast(&g->changed);
+	st_replicate_applied_here(p->group);
+	cond_broadcast(&p->group->changed);
 }
 
 void
 st_replicate_lags(struct st_group *g, uint32_t member, uint64_t applied)
 {
-	struct st_progress *p = st_replicate_peer(g, member);
-
-	if (!p || applied >= p->applied)
-		return;
-	p->applied = applied;
-	p->probing = true;
-	mark(p);
+	raft_follower_lags(g->core, member, applied);
+	st_group_drive(g);
 }
 
 /* Who has yet to apply up to `index`? They are asked to answer when they have.
@@ -386,22 +319,21 @@ who_lacks(struct st_group *g, uint64_t index)
 	for (uint32_t i = 0; i < g->n_peers; i++) {
 		struct st_progress *p = &g->peers[i];
 
-		if (p->learner || (p->applied >= index && !p->resyncing))
+		if (p->raft->learner ||
+		    (p->raft->applied >= index && !p->raft->resyncing))
 			continue;
 		l.all++;
 		l.alive += st_link_alive(g->node, p->member);
-		if (g->want_all < index)
-			mark(p);
 	}
-	if (l.all && g->want_all < index)
-		g->want_all = index;
+	raft_want_applied(g->core, index);
+	st_group_drive(g);
 	return l;
 }
 
 bool
 st_replicate_all(struct st_group *g, uint64_t index, uint64_t deadline_us)
 {
-	struct st_ballot b = g->ballot;
+	struct raft_term b = g->raft->term;
 
 	for (;;) {
 		if (!st_group_leads(g, &b))
@@ -416,7 +348,7 @@ st_replicate_all(struct st_group *g, uint64_t index, uint64_t deadline_us)
 bool
 st_replicate_most(struct st_group *g, uint64_t index, uint64_t deadline_us)
 {
-	struct st_ballot b = g->ballot;
+	struct raft_term b = g->raft->term;
 	struct lacking l;
 
 	do {
@@ -424,16 +356,7 @@ st_replicate_most(struct st_group *g, uint64_t index, uint64_t deadline_us)
 			return false;
 		l = who_lacks(g, index);
 	} while (l.alive && cond_wait(&g->changed, deadline_us) == WAKE_EVENT);
-	return st_group_leads(g, &b) && l.all * 2 < g->n_members;
-}
-
-void
-st_replicate_voted(struct st_group *g, uint32_t member, uint64_t when_us)
-{
-	struct st_progress *p = st_replicate_peer(g, member);
-
-	if (p && !p->acked_us)
-		p->acked_us = when_us;
+	return st_group_leads(g, &b) && l.all * 2 < g->raft->n_members;
 }
 
 /* ---- frames ---- */
@@ -441,10 +364,7 @@ st_replicate_voted(struct st_group *g, uint32_t member, uint64_t when_us)
 /* A group's part of a frame, to be found again when the answer comes. */
 struct part {
 	struct st_group *group;
-	struct st_ballot ballot;
-	uint64_t prev;
-	uint64_t upto;
-	uint64_t confirm;
+	struct raft_append sent;
 	uint64_t current_us; /* when it was made, if it ends the log; else 0 */
 };
 
@@ -494,7 +414,7 @@ fetch_job(struct kv *kv, void *arg)
 }
 
 static void
-add_entry(struct frame *f, struct cl_append_head *h, struct str bytes)
+add_entry(struct frame *f, struct raft_append *h, struct str bytes)
 {
 	if (f->msg.n_entries == f->cap_entries) {
 		uint32_t cap = f->cap_entries ? f->cap_entries * 2 : 16;
@@ -519,32 +439,28 @@ has_room(const struct frame *f)
 /* The entry before the first to send: its ballot. False: it is only on disk, or
  * the first to send is the log's first and that is. */
 static bool
-prev_in_memory(
-    const struct st_group *g, uint64_t prev, struct cl_append_head *h)
+prev_in_memory(const struct st_group *g, uint64_t prev, struct raft_append *h)
 {
-	struct st_ballot b = {0};
+	struct raft_term b = {0};
 
-	if (prev > g->applied)
+	if (prev > g->raft->applied)
 		b = st_group_pending(g, prev)->entry.ballot;
-	else if (prev == g->applied)
-		b = g->applied_ballot;
+	else if (prev == g->raft->applied)
+		b = g->raft->applied_term;
 	else if (!st_pace_kept(g, prev + 1, &b))
 		return false; /* and so is what follows */
-	h->prev = prev;
-	h->prev_round = b.round;
-	h->prev_member = b.member;
-	h->prev_incarnation = b.incarnation;
+	h->prev = (struct raft_position){b, prev};
 	return true;
 }
 
 /* From disk: entry `prev` and what follows; false when the group changed
  * meanwhile, or the entries are gone. */
 static bool
-fill_from_disk(struct frame *f, struct st_progress *p, struct cl_append_head *h)
+fill_from_disk(struct frame *f, struct st_progress *p, struct raft_append *h)
 {
 	struct st_group *g = p->group;
-	struct st_ballot ballot = g->ballot;
-	uint64_t next = p->next, applied = g->applied;
+	struct raft_term ballot = g->raft->term;
+	uint64_t next = p->raft->next, applied = g->raft->applied;
 	struct st_scratch *s = st_scratch_new(g->node, "fetch");
 	struct fetch job = {.arena = s->arena, .gid = g->gid, .from = next - 1};
 	struct st_entry e;
@@ -557,83 +473,52 @@ fill_from_disk(struct frame *f, struct st_progress *p, struct cl_append_head *h)
 	job.bytes = NEW_N(s->arena, struct str, job.max);
 	engine_run(
 	    g->node->engine, ENGINE_LANE_ANY, ENGINE_READ, fetch_job, &job);
-	ok = st_group_is_leader(g) && st_ballot_cmp(&g->ballot, &ballot) == 0 &&
-	     st_replicate_peer(g, member) == p && p->next == next && job.n > 0;
+	ok = st_group_is_leader(g) &&
+	     raft_term_cmp(&g->raft->term, &ballot) == 0 &&
+	     st_replicate_peer(g, member) == p && p->raft->next == next &&
+	     job.n > 0;
 	if (ok && next > 1) {
 		ok = !st_entry_decode(s->arena, job.bytes[0], &e);
-		h->prev = next - 1;
-		h->prev_round = e.ballot.round;
-		h->prev_member = e.ballot.member;
-		h->prev_incarnation = e.ballot.incarnation;
+		h->prev = (struct raft_position){e.ballot, next - 1};
 	}
 	for (uint32_t i = next > 1; ok && i < job.n; i++) {
 		if (job.from + i > applied || !has_room(f))
 			break;
 		add_entry(f, h, arena_str(f->arena, job.bytes[i]));
-		p->next = job.from + i + 1;
 	}
 	st_scratch_free(s);
 	return ok;
 }
 
 static void
-fill_from_memory(
-    struct frame *f, struct st_progress *p, struct cl_append_head *h)
+fill_from_memory(struct frame *f, struct st_group *g, struct raft_append *h)
 {
-	struct st_group *g = p->group;
-	struct st_ballot before;
+	uint64_t next = h->prev.index + h->count + 1;
+	struct raft_term before;
 
-	for (const struct st_pending *x = st_pace_kept(g, p->next, &before);
-	     x && has_room(f); x = st_pace_kept_next(x)) {
+	for (const struct st_pending *x = st_pace_kept(g, next, &before);
+	     x && has_room(f); x = st_pace_kept_next(x), next++)
 		add_entry(f, h, arena_str(f->arena, x->bytes));
-		p->next++;
-	}
-	while (p->next > g->applied && p->next <= g->last && has_room(f)) {
-		struct str b = st_group_pending(g, p->next)->bytes;
-
-		add_entry(f, h, arena_str(f->arena, b));
-		p->next++;
-	}
+	for (; next > g->raft->applied && next <= g->raft->last && has_room(f);
+	     next++)
+		add_entry(f, h,
+		    arena_str(f->arena, st_group_pending(g, next)->bytes));
 }
 
 static void
-head_of(struct st_progress *p, struct cl_append_head *h)
-{
-	const struct st_group *g = p->group;
-
-	*h = (struct cl_append_head){.placement = g->gid.placement,
-	    .slot = g->gid.slot,
-	    .epoch = g->gid.epoch,
-	    .round = g->ballot.round,
-	    .member = g->ballot.member,
-	    .incarnation = g->ballot.incarnation};
-}
-
-/* What every head says besides entries. */
-static void
-finish_head(struct frame *f, struct st_progress *p, struct cl_append_head *h)
+finish_head(struct frame *f, struct st_progress *p, struct raft_append *h)
 {
 	struct st_group *g = p->group;
-	struct part *part = &f->parts[f->msg.n_groups];
+	bool current;
 
-	h->commit = g->committed;
-	h->keep = g->last;
-	for (uint32_t i = 0; i < g->n_peers; i++)
-		if (g->peers[i].match < h->keep)
-			h->keep = g->peers[i].match;
-	h->confirm = g->confirm;
-	h->applied = p->applied < g->want_all ? g->want_all : 0;
-	p->confirm_sent = g->confirm;
-	p->commit = g->committed;
-	p->probe_out = true;
+	raft_send(g->core, (uint32_t)(p - g->peers), h);
+	current = h->prev.index + h->count == g->raft->last;
 	list_del(&p->news);
-	*part =
-	    (struct part){g, g->ballot, h->prev, h->prev + h->count + h->behind,
-		g->confirm, h->prev + h->count == g->last ? f->sent_us : 0};
-	f->msg.groups[f->msg.n_groups++] = *h;
-	f->bytes += sizeof *h;
-	if (p->next <= g->last && !p->probing)
-		mark(p);
+	f->parts[f->msg.n_groups] =
+	    (struct part){g, *h, current ? f->sent_us : 0};
+	f->msg.groups[f->msg.n_groups++] = st_append_encode(h, g->gid);
+	f->bytes += sizeof *f->msg.groups;
+	st_group_drive(g);
 }
 
 /* Who comes with nothing fetches a copy, which keeps to its rate, also where
@@ -641,8 +526,8 @@ finish_head(struct frame *f, struct st_progress *p, struct cl_append_head *h)
 static bool
 is_too_much(const struct st_progress *p)
 {
-	return p->learner && !p->witness && p->next == 1 &&
-	       p->group->applied > 1 &&
+	return p->raft->learner && !p->witness && p->raft->next == 1 &&
+	       p->group->raft->applied > 1 &&
 	       p->group->gid.placement != CL_PLACEMENT_CATALOG &&
 	       p->group->log_bytes > WHOLE_LOG_MAX;
 }
@@ -652,117 +537,50 @@ add_group(struct frame *f, struct st_progress *p)
 {
 	struct st_group *g = p->group;
 	uint32_t member = p->member;
-	struct cl_append_head h;
+	enum raft_supply supply =
+	    raft_to_send(g->core, (uint32_t)(p - g->peers));
+	struct raft_append h = {.count = 0};
 
-	if (p->probing && p->probe_out)
-		return; /* its answer says how to go on */
-	head_of(p, &h);
-	/* The entry before the first to send is gone, too, unless it is the
-	 * newest applied one, whose ballot is known. */
-	if ((g->trimmed && p->next <= g->trimmed + 1 &&
-		p->next <= g->applied) ||
-	    is_too_much(p)) {
-		h.behind = 1;
-		h.prev = g->trimmed;
+	if (supply == RAFT_NOTHING)
+		return;
+	if (supply == RAFT_SNAPSHOT || is_too_much(p)) {
+		h.behind = true;
 		finish_head(f, p, &h);
 		return;
 	}
-	if (!prev_in_memory(g, p->next - 1, &h) && !fill_from_disk(f, p, &h)) {
+	if (!prev_in_memory(g, p->raft->next - 1, &h) &&
+	    !fill_from_disk(f, p, &h)) {
 		/* Trimmed or changed meanwhile: once more. */
 		p = st_group_is_leader(g) ? st_replicate_peer(g, member) : NULL;
 		if (p)
-			mark(p);
+			st_replicate_send(p);
 		return;
 	}
-	fill_from_memory(f, p, &h);
+	fill_from_memory(f, g, &h);
 	finish_head(f, p, &h);
 	st_pace_release(g);
 }
 
 /* ---- answers ---- */
 
-static void
-on_ok(struct st_group *g, struct st_progress *p, const struct cl_append_ack *a)
-{
-	uint64_t last = a->last < g->last ? a->last : g->last;
-
-	p->probing = false;
-	p->resyncing = false;
-	if (p->next <= last)
-		p->next = last + 1;
-	if (last > p->match) {
-		p->match = last;
-		if (!p->learner)
-			st_replicate_matched(g);
-	}
-}
-
-/* Its log lacks the entry before: go back to where it says. It has what it
- * acknowledged, unless it was damaged, which no answer may make us forget.  It
- * names what it knows to be committed, which may be long ago after a restart:
- * before its copy counts as behind, the oldest entry that is left is tried. */
-static void
-on_gap(const struct st_group *g, struct st_progress *p, const struct part *part,
-    const struct cl_append_ack *a)
-{
-	uint64_t next = a->last + 1;
-	uint64_t oldest = g->trimmed ? g->trimmed + 2 : 1;
-
-	/* The follower lacks an entry that it has acknowledged: it runs on a
-	 * copy that was too recent to be refused. */
-	if (part->prev <= p->match)
-		p->match = 0;
-	if (next <= p->match)
-		next = p->match + 1;
-	if (next < oldest && part->prev >= oldest && oldest <= g->last)
-		next = oldest;
-	if (next < p->next)
-		p->next = next;
-	p->probing = true;
-}
-
-static void
-on_resync(
-    struct st_group *g, struct st_progress *p, const struct cl_append_ack *a)
-{
-	p->resyncing = true;
-	p->probing = true;
-	p->match = 0;
-	p->next = a->last < g->last ? a->last + 1 : g->last + 1;
-}
-
-void
-st_replicate_learn(struct st_group *g, const struct cl_append_ack *a)
-{
-	struct st_place at = {
-	    {a->applied_round, a->applied_member, a->applied_incarnation},
-	    a->applied};
-
-	if (at.index <= g->committed || at.index > g->last)
-		return;
-	if (st_group_is_pending(g, &at) || mutate("answer_of_another_log"))
-		commit_to(g, at.index);
-}
-
 void
 st_replicate_resync(struct st_group *g, uint32_t member, uint64_t index)
 {
-	struct st_progress *p = st_replicate_peer(g, member);
-
-	if (!p)
-		return;
-	p->resyncing = true;
-	p->probing = true;
-	p->match = 0;
-	p->next = index + 1;
+	raft_snapshot_sent(g->core, member, index);
 }
 
-static bool
-is_of(const struct cl_append_ack *a, const struct st_ballot *b)
+void
+st_replicate_answered(struct st_progress *p)
 {
-	struct st_ballot its = {a->round, a->member, a->incarnation};
+	const struct st_group *g = p->group;
 
-	return st_ballot_cmp(&its, b) == 0;
+	/* Entries that are marked already have their urgency. */
+	if (p->raft->next <= g->raft->last && !list_linked(&p->dirty))
+		st_replicate_send(p);
+	else if (p->raft->applied < g->raft->committed &&
+		 !list_linked(&p->news))
+		/* Beats ask until it has applied what it was told. */
+		list_push(&p->link->news, &p->news);
 }
 
 static void
@@ -770,57 +588,19 @@ take_ack(
     struct st_link *l, const struct part *part, const struct cl_append_ack *a)
 {
 	struct st_group *g = part->group;
-	struct st_progress *p;
-	struct st_ballot its = {a->round, a->member, a->incarnation};
+	const struct raft_append *sent = &part->sent;
+	struct raft_ack ack = st_ack_decode(a);
 
-	if (!st_group_is_leader(g) ||
-	    st_ballot_cmp(&g->ballot, &part->ballot) != 0)
-		return;
-	if (st_ballot_cmp(&its, &g->ballot) > 0) {
-		st_higher_ballot(g, &its);
-		return;
-	}
-	p = st_replicate_peer(g, l->member);
-	if (!p)
-		return;
-	p->probe_out = false;
-	if (is_of(a, &g->ballot) && !p->acked_us)
-		p->acked_us = world_mono_us(g->node->world);
-	if (is_of(a, &g->ballot) && a->confirm > p->confirm) {
-		p->confirm = a->confirm;
-		cond_broadcast(&g->changed);
-	}
-	switch (a->result) {
-	case CL_APPEND_OK:
-		if (part->current_us > p->current_us && a->last >= part->upto)
+	if (raft_acked(g->core, l->member, sent, &ack,
+		world_mono_us(g->node->world)) &&
+	    ack.result == RAFT_OK &&
+	    ack.last >= sent->prev.index + sent->count + sent->behind) {
+		struct st_progress *p = st_replicate_peer(g, l->member);
+
+		if (part->current_us > p->current_us)
 			p->current_us = part->current_us;
-		on_ok(g, p, a);
-		st_replicate_applied(g, p, a->applied);
-		break;
-	case CL_APPEND_GAP:
-		on_gap(g, p, part, a);
-		break;
-	case CL_APPEND_RESYNC:
-		on_resync(g, p, a);
-		st_replicate_learn(g, a);
-		/* It took what was sent: more of it. Else with the next
-		 * beat. */
-		if (a->last < part->upto || p->next > g->last)
-			return;
-		break;
-	default:
-		p->probing = true;
-		return;
 	}
-	if (!st_group_is_leader(g))
-		return;
-	/* Entries that are marked already have their urgency. */
-	if ((p->next <= g->last && !list_linked(&p->dirty)) ||
-	    p->confirm_sent < g->confirm || p->applied < g->want_all)
-		mark(p);
-	else if (p->applied < g->committed && !list_linked(&p->news))
-		/* Beats ask until it has applied what it was told. */
-		list_push(&p->link->news, &p->news);
+	st_group_drive(g);
 }
 
 void
@@ -837,8 +617,9 @@ st_replicate_nudge(struct st_link *l)
 		if (!st_group_is_leader(g))
 			continue;
 		p = st_replicate_peer(g, l->member);
-		if (p && (p->resyncing || (p->probing && !p->probe_out)))
-			mark(p);
+		if (p && (p->raft->resyncing ||
+			     (p->raft->probing && !p->raft->probe_out)))
+			st_replicate_send(p);
 	}
 }
 
@@ -850,19 +631,10 @@ frame_lost(struct frame *f)
 
 	for (uint32_t i = 0; i < f->msg.n_groups; i++) {
 		struct st_group *g = f->parts[i].group;
-		struct st_progress *p;
 
-		if (!st_group_is_leader(g) ||
-		    st_ballot_cmp(&g->ballot, &f->parts[i].ballot) != 0)
+		if (!raft_lost(g->core, l->member, &f->parts[i].sent))
 			continue;
-		p = st_replicate_peer(g, l->member);
-		if (!p)
-			continue;
-		p->probing = true;
-		p->probe_out = false;
-		if (p->next > p->match + 1)
-			p->next = p->match + 1;
-		mark(p);
+		st_group_drive(g);
 		st_pace_release(g);
 	}
 	l->pause_us = l->pause_us ? l->pause_us * 2 : PAUSE_MIN_US;

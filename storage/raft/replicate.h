@@ -7,12 +7,16 @@
 #include "storage/raft/group.h"
 #include "storage/raft/link.h"
 
-/* The group was elected: nothing is known of the others. */
+/* These perform Raft's actions for driver.c. */
 void st_replicate_start(struct st_group *g);
-/* It is no leader any more. */
 void st_replicate_stop(struct st_group *g);
-/* Voters changed. Who is none any more gets no more entries. */
-void st_replicate_members(struct st_group *g);
+void st_replicate_added(struct st_group *g, uint32_t slot, uint32_t member);
+void st_replicate_removed(struct st_group *g, uint32_t i);
+void st_replicate_send(struct st_progress *p);
+void st_replicate_answered(struct st_progress *p);
+void st_replicate_applied(struct st_progress *p);
+void st_replicate_committed(struct st_group *g);
+
 /* Learners that are not listed get no more entries. */
 void st_replicate_keep(struct st_group *g, const uint32_t *listed, uint32_t n);
 /* Those, and no others, are witnesses. */
@@ -32,16 +36,9 @@ void st_replicate_want_frame(struct st_group *g, bool awaited);
 /* A request is about to wait for a prepared write. Its Resolve entry may be in
  * the log already, waiting to travel with the next batch. */
 void st_replicate_hurry(struct st_group *g);
-/* Own or others' logs grew: moves the commit index. */
-void st_replicate_matched(struct st_group *g);
 struct st_progress *st_replicate_peer(struct st_group *g, uint32_t member);
-/* Its vote was an acknowledgement of the ballot. */
-void st_replicate_voted(struct st_group *g, uint32_t member, uint64_t when_us);
 /* This member, which leads, has applied more; the others may have before it. */
 void st_replicate_applied_here(struct st_group *g);
-/* What a member has applied, as it says in an answer. */
-void st_replicate_applied(
-    struct st_group *g, struct st_progress *p, uint64_t applied);
 /* It says that it has applied less than it had: it is told again. */
 void st_replicate_lags(struct st_group *g, uint32_t member, uint64_t applied);
 /* In a fiber: until every member has applied up to `index`. */
@@ -54,10 +51,6 @@ bool st_replicate_most(
 /* The member is given the group's state as of an index: entries behind it are
  * kept for it, and it does not count until it says that it is complete. */
 void st_replicate_resync(struct st_group *g, uint32_t member, uint64_t index);
-/* What such a member has applied is committed, even if this leader has not
- * learnt that yet. Nothing comes of it if the entry here is another one: the
- * copy may be of a successor. */
-void st_replicate_learn(struct st_group *g, const struct cl_append_ack *a);
 /* Asks those whose copy is incomplete how far they are. */
 void st_replicate_nudge(struct st_link *l);
 

@@ -122,7 +122,7 @@ st_riders_add(struct st_group *g, struct st_part *first, cl_stamp committed,
 		return;
 	}
 	g->riders.with_frame = true;
-	flush_within(g, g->n_members > 1 ? RETRY_US : 0);
+	flush_within(g, g->raft->n_members > 1 ? RETRY_US : 0);
 	st_replicate_want_frame(g, decides || first->awaited);
 }
 

@@ -26,10 +26,10 @@ begin_any(struct st_serving *s, uint64_t catalog)
 		    s->node, s->gids[i], catalog, s->deadline_us, &s->why);
 
 		/* One that is to become a member may have nothing yet. */
-		if (g &&
-		    (!st_group_complete(g) ||
-			(st_group_rank(g, s->node->id.member) == g->n_members &&
-			    !s->node->witness))) {
+		if (g && (!st_group_complete(g) ||
+			     (st_group_rank(g, s->node->id.member) ==
+				     g->raft->n_members &&
+				 !s->node->witness))) {
 			s->why = CL_REFUSE_LEADER;
 			g = NULL;
 		}
@@ -68,7 +68,7 @@ begin_led(struct st_serving *s, uint64_t catalog)
 				   ? s->groups[i - 1]
 				   : st_group_find(s->node,
 					 s->gids[i].placement, s->gids[i].slot);
-		s->ballots[i] = s->groups[i]->ballot;
+		s->ballots[i] = s->groups[i]->raft->term;
 	}
 	return true;
 }
@@ -91,7 +91,7 @@ st_serving_begin(struct st_serving *s, uint64_t catalog)
 	bool ok;
 
 	s->groups = NEW_N(s->arena, struct st_group *, s->n + 1);
-	s->ballots = NEW_N(s->arena, struct st_ballot, s->n + 1);
+	s->ballots = NEW_N(s->arena, struct raft_term, s->n + 1);
 	s->why = CL_REFUSE_NONE;
 	s->n_elsewhere = 0;
 	if (s->node->witness)
@@ -118,8 +118,8 @@ static bool
 end_all(struct st_serving *s)
 {
 	for (size_t i = 0; i < s->n; i++)
-		if (!st_replicate_all(
-			s->groups[i], s->groups[i]->applied, s->deadline_us))
+		if (!st_replicate_all(s->groups[i], s->groups[i]->raft->applied,
+			s->deadline_us))
 			return false;
 	return true;
 }

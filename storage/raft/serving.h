@@ -28,7 +28,7 @@ struct st_serving {
 	cl_stamp prepared_upto;
 	/* Filled by begin. */
 	struct st_group **groups;
-	struct st_ballot *ballots;
+	struct raft_term *ballots;
 	/* Why not: the reason, and who leads those that others lead. */
 	enum cl_refusal why;
 	struct cl_group_at *elsewhere;

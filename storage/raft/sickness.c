@@ -135,7 +135,8 @@ has_fitter_quorum(
 bool
 st_sickness_shuns(const struct st_group *g, uint32_t member)
 {
-	return has_fitter_quorum(g->node, g->members, g->n_members, member);
+	return has_fitter_quorum(
+	    g->node, g->raft->members, g->raft->n_members, member);
 }
 
 bool
@@ -143,7 +144,7 @@ st_sickness_yields(const struct st_group *g)
 {
 	struct st_node *n = g->node;
 
-	if (g->n_members <= 1)
+	if (g->raft->n_members <= 1)
 		return false;
 	/* Timestamps far ahead would block every later leader. */
 	if (n->clock.wrong || n->withdrawn)
@@ -448,7 +449,7 @@ is_finishing(const struct st_group *g)
 	const struct st_sickness *s = g->node->sickness;
 
 	return s && (s->own.flags & CL_SICK_CAUSES) == CL_SICK_DISK_FULL &&
-	       g->applied < g->last &&
+	       g->raft->applied < g->raft->last &&
 	       world_mono_us(g->node->world) < s->yields_since_us + FINISH_US;
 }
 
@@ -458,8 +459,8 @@ successor_of(const struct st_group *g)
 {
 	struct st_node *n = g->node;
 
-	for (uint32_t i = 0; i < g->n_members; i++) {
-		uint32_t m = g->members[i];
+	for (uint32_t i = 0; i < g->raft->n_members; i++) {
+		uint32_t m = g->raft->members[i];
 
 		if (m != n->id.member && st_replicate_keeps_up(g, m) &&
 		    st_link_leads(g, m) && st_link_get(n, m)->incarnation &&

@@ -19,7 +19,7 @@
 
 struct comparison {
 	struct st_members answered;
-	struct st_place newest; /* of the answers */
+	struct raft_position newest; /* of the answers */
 	bool complete;
 };
 
@@ -97,16 +97,16 @@ warn_of_refusal(const struct st_group *g)
 }
 
 static bool
-covers(const struct st_group *g, struct st_place log)
+covers(const struct st_group *g, struct raft_position log)
 {
 	const struct comparison *c = comparison_of(g);
 
 	return st_config_alone(g) ||
-	       (c->complete && st_log_covers(log, c->newest));
+	       (c->complete && raft_log_covers(log, c->newest));
 }
 
 bool
-st_torn_may_vote(struct st_group *g, struct st_place log)
+st_torn_may_vote(struct st_group *g, struct raft_position log)
 {
 	struct st_node *n = g->node;
 
@@ -136,14 +136,14 @@ st_log_end_serve(struct st_node *n, struct arena *a,
 	struct st_group *g =
 	    st_group_open(n, (struct st_gid){m->placement, m->slot, m->epoch},
 		0, world_mono_us(n->world) + CALL_US, &why);
-	struct st_place end;
+	struct raft_position end;
 
 	if (!g)
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "the node has not loaded a replica of the Raft group");
 	end = st_group_acknowledged(g);
-	*out = (struct cl_log_end){end.index, end.ballot.round,
-	    end.ballot.member, end.ballot.incarnation};
+	*out = (struct cl_log_end){
+	    end.index, end.term.round, end.term.member, end.term.incarnation};
 	return NULL;
 }
 
@@ -157,7 +157,7 @@ ask(struct st_group *g, struct arena *a, uint32_t member)
 	struct st_node *n = g->node;
 	const struct cl_log_end *in;
 	struct st_reply_msg reply;
-	struct st_place end;
+	struct raft_position end;
 
 	if (member == n->id.member || st_members_has(&c->answered, member))
 		return true;
@@ -167,9 +167,9 @@ ask(struct st_group *g, struct arena *a, uint32_t member)
 	    reply.kind != CL_MSG_LOG_END)
 		return false;
 	in = reply.msg;
-	end = (struct st_place){
+	end = (struct raft_position){
 	    {in->round, in->member, in->incarnation}, in->index};
-	if (!st_log_covers(c->newest, end))
+	if (!raft_log_covers(c->newest, end))
 		c->newest = end;
 	if (c->answered.n < CL_COPIES_MAX)
 		c->answered.ids[c->answered.n++] = member;
@@ -190,15 +190,16 @@ compare(struct st_node *n, struct arena *a, struct st_gid gid)
 	if (!g)
 		return why == CL_REFUSE_EPOCH;
 	c = comparison_of(g);
-	voters.n = g->n_members;
-	memcpy(voters.ids, g->members, voters.n * sizeof *voters.ids);
+	voters.n = g->raft->n_members;
+	memcpy(voters.ids, g->raft->members, voters.n * sizeof *voters.ids);
 	for (uint32_t i = 0; i < voters.n && !c->complete; i++) {
 		answers += ask(g, a, voters.ids[i]);
 		c->complete = answers == voters.n;
 	}
 	return covers(g, st_group_acknowledged(g)) &&
-	       g->flushed >=
-		   (c->newest.index < g->last ? c->newest.index : g->last);
+	       g->raft->flushed >= (c->newest.index < g->raft->last
+					   ? c->newest.index
+					   : g->raft->last);
 }
 
 /* A replica that the node gets later has acknowledged nothing in the torn end.

@@ -23,7 +23,7 @@ void st_torn_open(struct st_node *n, struct arena *a);
 /* Once the node can reach others. */
 void st_torn_start(struct st_node *n);
 /* Whether the rules allow a vote for a candidate whose log ends there. */
-bool st_torn_may_vote(struct st_group *g, struct st_place log);
+bool st_torn_may_vote(struct st_group *g, struct raft_position log);
 /* Whether rule 2 still forbids every vote. g is NULL if the node has not opened
  * the group. */
 bool st_torn_abstains(struct st_node *n, const struct st_group *g);

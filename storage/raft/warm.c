@@ -208,12 +208,12 @@ uint64_t
 st_warm_entries(struct st_group *g, uint64_t upto)
 {
 	struct cl_write *writes = NULL;
-	uint64_t last = g->applied;
+	uint64_t last = g->raft->applied;
 	uint32_t n = 0, cap = 0;
 	struct st_scratch *s;
 
 	/* The entries therefore stay in memory. */
-	ASSERT(g->applying && upto <= g->committed);
+	ASSERT(g->applying && upto <= g->raft->committed);
 	/* A leader has warmed the entries of its own term. */
 	if (!is_wanted(g) || g->state == ST_GROUP_LEADING)
 		return 0;

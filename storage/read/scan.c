@@ -265,11 +265,11 @@ wait_for_snapshot(struct st_scan *s, struct st_serving *on, bool by_index)
 		return false;
 	}
 	do {
-		applied = on->groups[0]->applied;
+		applied = on->groups[0]->raft->applied;
 		if (!wait_for_tables(s, on, by_index))
 			return false;
 	} while (s->m->snapshot == CL_SNAPSHOT_NEW &&
-		 applied != on->groups[0]->applied);
+		 applied != on->groups[0]->raft->applied);
 	return true;
 }
 

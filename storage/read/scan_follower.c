@@ -21,7 +21,7 @@ votes_in_all(const struct st_serving *on, uint32_t member)
 {
 	for (size_t i = 0; i < on->n; i++)
 		if (st_group_rank(on->groups[i], member) ==
-		    on->groups[i]->n_members)
+		    on->groups[i]->raft->n_members)
 			return false;
 	return true;
 }
@@ -35,12 +35,12 @@ list_followers(const struct st_serving *on, uint32_t out[CL_COPIES_MAX])
 	uint32_t n = 0;
 
 	for (int lagging = 0; lagging < 2; lagging++)
-		for (uint32_t i = 0; i < g->n_members; i++)
-			if (g->members[i] != on->node->id.member &&
-			    st_replicate_keeps_up(g, g->members[i]) !=
+		for (uint32_t i = 0; i < g->raft->n_members; i++)
+			if (g->raft->members[i] != on->node->id.member &&
+			    st_replicate_keeps_up(g, g->raft->members[i]) !=
 				lagging &&
-			    votes_in_all(on, g->members[i]))
-				out[n++] = g->members[i];
+			    votes_in_all(on, g->raft->members[i]))
+				out[n++] = g->raft->members[i];
 	return n;
 }
 
@@ -59,7 +59,7 @@ request_for(
 	m.scan = buf_view(&scan);
 	for (size_t i = 0; i < on->n; i++) {
 		m.applied[i] = (struct cl_log_index){
-		    on->gids[i].slot, on->groups[i]->applied};
+		    on->gids[i].slot, on->groups[i]->raft->applied};
 		st_replicate_wake(on->groups[i]);
 	}
 	return m;
@@ -159,7 +159,7 @@ await_followers(const struct st_serving *on)
 	(void)st_snapshot_reached(on, on->snapshot);
 	for (size_t i = 0; i < on->n; i++)
 		(void)st_replicate_most(
-		    on->groups[i], on->groups[i]->last, until_us);
+		    on->groups[i], on->groups[i]->raft->last, until_us);
 }
 
 /* *out is NULL if no follower has answered. A lost call ends the search,
@@ -275,7 +275,7 @@ has_caught_up(const struct st_scan_ask *ask, const struct st_serving *on)
 
 		/* After a split or a merge, the index may be of another log. */
 		if (!st_group_loaded(g) || g->gid.slot != m->applied[i].group ||
-		    g->applied < m->applied[i].index ||
+		    g->raft->applied < m->applied[i].index ||
 		    (m->unsettled && has_part_up_to(g, ask->m->snapshot)))
 			return mutate("history_of_lagging_follower");
 	}

@@ -72,16 +72,16 @@ is_fenced(const struct st_group *g, cl_stamp stamp, bool passes_parts)
 {
 	cl_stamp committed = g->applied_stamp;
 
-	if (g->applied == g->last || mutate("read_past_appended"))
+	if (g->raft->applied == g->raft->last || mutate("read_past_appended"))
 		return true;
-	for (uint64_t i = g->applied + 1; i <= g->last; i++) {
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++) {
 		const struct st_entry *e = &st_group_pending(g, i)->entry;
 
 		if (e->stamp > stamp)
 			break;
 		if (!passes_parts || !is_of_pushable(g, e))
 			return false;
-		if (i <= g->committed)
+		if (i <= g->raft->committed)
 			committed = e->stamp;
 	}
 	return is_bounded(g, committed, stamp);
@@ -143,7 +143,7 @@ latest_begin_us(const struct st_node *n, uint64_t strict)
 
 	if (strict < CL_STRICT_AGE || !n->conf.leader_lease_us)
 		return now;
-	age = st_lease_span(strict - CL_STRICT_AGE);
+	age = raft_lease_span(strict - CL_STRICT_AGE);
 	if (mutate("snapshot_age_without_margin"))
 		age = strict - CL_STRICT_AGE;
 	return age < now ? now - age : 0;
@@ -282,9 +282,9 @@ choose_stamp(struct st_group *g)
 	if (!st_has_local_snapshots(n) || n->clock.wrong)
 		return g->applied_stamp;
 	stamp = cl_stamp_of_us(st_wall_us(n));
-	if (g->applied < g->last && !mutate("anchor_past_appended"))
+	if (g->raft->applied < g->raft->last && !mutate("anchor_past_appended"))
 		stamp = cl_stamp_min(stamp,
-		    st_group_pending(g, g->applied + 1)->entry.stamp - 1);
+		    st_group_pending(g, g->raft->applied + 1)->entry.stamp - 1);
 	if (stamp > logged && st_read_bound_is_wanted(n))
 		st_read_bound_want(n);
 	if (stamp > logged)
@@ -345,7 +345,7 @@ is_decided_outside(const struct st_entry *e, cl_scope scope)
 static bool
 has_part_from_outside(const struct st_group *g, cl_scope scope)
 {
-	for (uint64_t i = g->applied + 1; i <= g->last; i++)
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++)
 		if (is_decided_outside(&st_group_pending(g, i)->entry, scope))
 			return true;
 	if (!g->txns)
@@ -427,5 +427,5 @@ st_snapshot_look_back(const struct st_node *n, struct arena *a,
 	out->earlier = earlier;
 	out->n_earlier = m->n_ages;
 	if (n->writes.n && n->conf.leader_lease_us)
-		out->alone_us = st_lease_span(alone_us);
+		out->alone_us = raft_lease_span(alone_us);
 }

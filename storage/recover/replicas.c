@@ -257,14 +257,15 @@ take_entry(void *arg, struct st_rc_replica *x, struct str bytes)
 /* ---- choosing among logs ---- */
 
 /* The position in the log that is nearest to `index`, from `applied` on. */
-static struct st_place
+static struct raft_position
 place_near(const struct st_rc_replica *x, uint64_t index)
 {
 	uint64_t n = index > x->record.applied ? index - x->record.applied : 0;
 
 	if (n > x->n_tail)
 		n = x->n_tail;
-	return (struct st_place){n ? x->tail[n - 1].ballot : x->record.ballot,
+	return (struct raft_position){
+	    n ? x->tail[n - 1].ballot : x->record.ballot,
 	    x->record.applied + n};
 }
 
@@ -279,7 +280,7 @@ best_log(
 		struct st_rc_replica *x = g->replicas[i];
 
 		if (x && (!complete || st_rc_is_complete(x)) &&
-		    (!best || !st_log_covers(place_near(best, UINT64_MAX),
+		    (!best || !raft_log_covers(place_near(best, UINT64_MAX),
 				  place_near(x, UINT64_MAX))))
 			best = x;
 	}
@@ -291,7 +292,7 @@ static bool
 contradicts_applied(const struct st_entry *e, const struct st_rc_replica *other)
 {
 	return e->index <= other->record.applied &&
-	       st_ballot_cmp(&e->ballot, &other->record.ballot) > 0;
+	       raft_term_cmp(&e->ballot, &other->record.ballot) > 0;
 }
 
 /* An entry before the winner's applied state cannot be compared. It is only
@@ -299,9 +300,9 @@ contradicts_applied(const struct st_entry *e, const struct st_rc_replica *other)
 static bool
 diverges(const struct st_entry *e, const struct st_rc_replica *winner)
 {
-	struct st_place at = place_near(winner, e->index);
+	struct raft_position at = place_near(winner, e->index);
 
-	return st_ballot_cmp(&e->ballot, &at.ballot) != 0 &&
+	return raft_term_cmp(&e->ballot, &at.term) != 0 &&
 	       (e->index >= at.index || st_rc_is_complete(winner)) &&
 	       !mutate("recover_divergent_tail");
 }

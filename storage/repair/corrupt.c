@@ -266,9 +266,10 @@ condition_of(struct st_group *g, uint32_t member, uint64_t index)
 static void
 ask_others(struct st_group *g, uint64_t index, bool seen[UNSOUND + 1])
 {
-	for (uint32_t i = 0; i < g->n_members && !seen[SOUND]; i++)
-		if (g->members[i] != g->node->id.member)
-			seen[condition_of(g, g->members[i], index)] = true;
+	for (uint32_t i = 0; i < g->raft->n_members && !seen[SOUND]; i++)
+		if (g->raft->members[i] != g->node->id.member)
+			seen[condition_of(g, g->raft->members[i], index)] =
+			    true;
 }
 
 void
@@ -283,7 +284,7 @@ st_corrupt_seek_source(struct st_group *g)
 	if (!r->damaged || g->incomplete || n->witness || now < r->poll_us)
 		return;
 	r->poll_us = now + POLL_US;
-	ask_others(g, g->trimmed, seen);
+	ask_others(g, g->raft->compacted, seen);
 	/* While all sound replicas are down, a new term would only leave them
 	 * further behind. */
 	if (seen[SOUND] || seen[BEHIND])
@@ -370,7 +371,7 @@ watch_fiber(void *arg)
 
 	st_index_health_check(n);
 	while (is_last_resort_since(g, since_us)) {
-		const uint64_t applied = g->applied;
+		const uint64_t applied = g->raft->applied;
 		bool seen[UNSOUND + 1] = {false};
 		uint64_t now;
 

@@ -11,6 +11,7 @@
 #include "storage/index/fill.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/epoch.h"
 #include "storage/raft/load.h"
 #include "storage/repair/clear.h"
@@ -246,9 +247,8 @@ apply_whole_log(struct st_group *g)
 	g->resync.deaf = true;
 	if (g->ended || mutate("founded_without_tail"))
 		return true;
-	g->committed = g->want_all = g->last;
-	st_group_committed(g);
-	return g->applied == g->last;
+	st_group_force_commit(g);
+	return g->raft->applied == g->raft->last;
 }
 
 /* A group that holds nothing could write its parts only into shards that come
@@ -258,8 +258,8 @@ inherit_state(struct change *x, struct st_group *old, bool holds)
 {
 	if (!apply_whole_log(old) || !stop_old_replica(x))
 		return false;
-	x->record = (struct st_group_record){.ballot = old->applied_ballot,
-	    .applied = old->applied,
+	x->record = (struct st_group_record){.ballot = old->raft->applied_term,
+	    .applied = old->raft->applied,
 	    .stamp = old->applied_stamp,
 	    .floor = old->floor};
 	for (const char *letter = holds ? "DESVYx" : "DESV"; *letter; letter++)

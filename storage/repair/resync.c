@@ -16,6 +16,7 @@
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/repair/clear.h"
@@ -75,20 +76,20 @@ whom_to_ask(struct pull *p)
 {
 	struct st_group *g = p->group;
 	struct st_resync *r = &g->resync;
-	uint32_t self = p->node->id.member, n = g->n_members;
+	uint32_t self = p->node->id.member, n = g->raft->n_members;
 	uint32_t known = st_group_follows(g);
 
 	/* Who has left the group long ago gives hints of that time. */
 	if (!known || known == r->refused ||
 	    !st_catalog_is_member(p->node, g->gid))
-		known = r->hint ? r->hint : g->leader;
+		known = r->hint ? r->hint : g->raft->leader;
 	r->hint = 0;
 	if (known && known != self && known != r->refused &&
 	    st_link_alive(p->node, known))
 		return known;
 	r->refused = 0;
 	for (uint32_t i = 0; i < n; i++) {
-		uint32_t m = g->members[r->asked++ % n];
+		uint32_t m = g->raft->members[r->asked++ % n];
 
 		if (m != self && st_link_alive(p->node, m))
 			return m;
@@ -167,10 +168,10 @@ st_pull_get(struct pull *p, struct arena *a, struct cl_resync_get *m)
 	/* Whoever asks does not lead; others need not wait for the lease. */
 	m->round = 0;
 	st_group_decline(g);
-	if (g->promise.member == n->id.member &&
+	if (g->raft->vote.member == n->id.member &&
 	    g->state == ST_GROUP_FOLLOWING) {
-		m->round = g->promise.round;
-		m->incarnation = g->promise.incarnation;
+		m->round = g->raft->vote.round;
+		m->incarnation = g->raft->vote.incarnation;
 	}
 	return st_pull_ask(p, a, CL_MSG_RESYNC_GET, m);
 }
@@ -277,7 +278,9 @@ fetch_state(struct pull *p, struct state *s)
 {
 	uint64_t known = st_group_acknowledged(p->group).index;
 	struct cl_resync_get m = {.what = CL_RESYNC_STATE,
-	    .applied = known > p->group->applied ? known : p->group->applied};
+	    .applied = known > p->group->raft->applied
+			   ? known
+			   : p->group->raft->applied};
 
 	s->tail = &s->pieces;
 	for (uint32_t i = 0; i < CALLS_MAX; i++) {
@@ -405,9 +408,9 @@ adopt_memory(struct st_group *g, const struct state *s)
 			TRY(st_results_load(s->arena, g->results,
 			    (const uint8_t *)x->key.p + 1, x->value));
 	}
-	st_results_loaded(g->results, g->applied);
+	st_results_loaded(g->results, g->raft->applied);
 	if (g->txns)
-		st_txns_loaded(g->txns, g->applied);
+		st_txns_loaded(g->txns, g->raft->applied);
 	return NULL;
 }
 
@@ -417,38 +420,38 @@ observe_reset(const struct st_group *g)
 	const struct st_observer *o = g->node->conf.observer;
 
 	if (o && o->reset)
-		o->reset(
-		    o->arg, &(struct st_observed){.member = g->node->id.member,
-				.placement = g->gid.placement,
-				.slot = g->gid.slot,
-				.epoch = g->gid.epoch,
-				.round = g->applied_ballot.round,
-				.ballot_member = g->applied_ballot.member,
-				.incarnation = g->applied_ballot.incarnation,
-				.index = g->applied});
+		o->reset(o->arg,
+		    &(struct st_observed){.member = g->node->id.member,
+			.placement = g->gid.placement,
+			.slot = g->gid.slot,
+			.epoch = g->gid.epoch,
+			.round = g->raft->applied_term.round,
+			.ballot_member = g->raft->applied_term.member,
+			.incarnation = g->raft->applied_term.incarnation,
+			.index = g->raft->applied});
 }
 
 /* Has this copy acknowledged entries that follow that committed one? Those of a
  * log that differs from it are never committed (Raft 7). */
 static bool
-goes_on_from(const struct st_group *g, const struct st_place *at)
+goes_on_from(const struct st_group *g, const struct raft_position *at)
 {
-	struct st_place known = st_group_acknowledged(g);
+	struct raft_position known = st_group_acknowledged(g);
 
 	if (mutate("state_up_to_date"))
-		return !st_log_covers(*at, known);
+		return !raft_log_covers(*at, known);
 	return known.index > at->index && !mutate("state_of_any_log") &&
-	       (at->index == g->applied || st_group_is_pending(g, at));
+	       (at->index == g->raft->applied || raft_is_pending(g->core, at));
 }
 
 /* It may take back nothing that is applied here, or may still be committed. */
 static bool
 may_adopt(const struct st_group *g, const struct state *s)
 {
-	struct st_place there = {s->record.ballot, s->record.applied};
+	struct raft_position there = {s->record.ballot, s->record.applied};
 
 	return g->state == ST_GROUP_FOLLOWING && there.index &&
-	       there.index >= g->applied && !goes_on_from(g, &there);
+	       there.index >= g->raft->applied && !goes_on_from(g, &there);
 }
 
 static bool
@@ -491,8 +494,8 @@ static void
 promise_state(struct st_group *g, const struct state *s)
 {
 	CODE_PROBE("snapshot_of_later_term",
-	    st_ballot_cmp(&s->record.ballot, &g->promise) > 0);
-	if (st_ballot_cmp(&s->record.ballot, &g->promise) > 0 &&
+	    raft_term_cmp(&s->record.ballot, &g->raft->vote) > 0);
+	if (raft_term_cmp(&s->record.ballot, &g->raft->vote) > 0 &&
 	    !mutate("state_unpromised"))
 		st_group_promise(g, &s->record.ballot);
 	st_log_promised(g);
@@ -528,7 +531,7 @@ mode_for(const struct pull *p, const struct state *s)
 		return ST_PASS_FULL;
 	if (!cl_has_level(p->node->catalog.snap, CL_FEATURE_COMPARED_RESYNC))
 		return ST_PASS_FULL;
-	if (!g->applied && !mutate("new_replica_trusted"))
+	if (!g->raft->applied && !mutate("new_replica_trusted"))
 		return ST_PASS_CHECKED;
 	if (adoption_of(s) != g->owned.adopted &&
 	    !mutate("adopted_rows_trusted"))
@@ -569,7 +572,7 @@ adopt(struct pull *p, struct state *s)
 	promise_state(g, s);
 	st_group_hold(g);
 	/* What is on its way to disk must not come after. */
-	while (g->flushed < g->last)
+	while (g->raft->flushed < g->raft->last)
 		cond_wait_hard(&g->changed);
 	ok = may_adopt(g, s);
 	s->damaged = g->resync.damaged || g->resync.last_resort;
@@ -591,10 +594,10 @@ adopt(struct pull *p, struct state *s)
 		g->resync.history_from = 0;
 		g->resync.sheds = false;
 		g->resync.place =
-		    (struct st_place){s->record.ballot, s->record.applied};
+		    (struct raft_position){s->record.ballot, s->record.applied};
 		e = adopt_memory(g, s);
 		ASSERT(!e); /* is_sound */
-		ASSERT(st_ballot_cmp(&g->last_ballot, &g->promise) <= 0);
+		ASSERT(raft_term_cmp(&g->raft->last_term, &g->raft->vote) <= 0);
 		ASSERT(!st_group_complete(g) && !st_group_is_leader(g));
 		ASSERT(!s->damaged || s->pass.mode == ST_PASS_FULL ||
 		       mutate("damaged_replica_trusted"));
@@ -602,7 +605,7 @@ adopt(struct pull *p, struct state *s)
 		observe_reset(g);
 		LOG(p->node->world, LOG_INFO, "resync", "begun",
 		    "placement=%u slot=%u index=%" PRIu64 " from=%u mode=%s",
-		    g->gid.placement, g->gid.slot, g->applied, p->source,
+		    g->gid.placement, g->gid.slot, g->raft->applied, p->source,
 		    modes[s->pass.mode]);
 	}
 	st_group_release(g);
@@ -757,7 +760,7 @@ finish(struct pull *p, struct finish *f)
 	bool ok, repairs;
 
 	ASSERT(g->incomplete && g->resync.begun && !st_group_is_leader(g));
-	ASSERT(g->applied >= st_pass_index(&f->pass));
+	ASSERT(g->raft->applied >= st_pass_index(&f->pass));
 	st_group_hold(g);
 	/* The copy may be ahead of what others have by now. */
 	if (p->node->witness)
@@ -781,27 +784,13 @@ finish(struct pull *p, struct finish *f)
 		metric_inc(M_NODE_RESYNCS_ENDED);
 		LOG(p->node->world, LOG_INFO, "resync", "ended",
 		    "placement=%u slot=%u index=%" PRIu64 " rows=%" PRIu64,
-		    g->gid.placement, g->gid.slot, g->applied, g->resync.rows);
+		    g->gid.placement, g->gid.slot, g->raft->applied,
+		    g->resync.rows);
 	}
 	st_group_release(g);
 	if (ok && repairs && p->node->state == ST_NODE_SERVING)
 		st_background(p->node, "retry indexes", retry_fiber, p->node);
 	return ok;
-}
-
-/* Committed, also when the one who leads now has yet to find that out: it may
- * need this very copy for it. An earlier leader may have left other entries
- * here. */
-void
-st_resync_given(struct st_group *g, const struct st_place *at)
-{
-	uint64_t upto = at->index < g->last ? at->index : g->last;
-
-	if (upto <= g->committed ||
-	    (!st_group_is_pending(g, at) && !mutate("page_of_another_log")))
-		return;
-	g->committed = upto;
-	st_group_committed(g);
 }
 
 static enum going
@@ -817,7 +806,7 @@ take_rows(struct pull *p)
 	ASSERT(f.there);
 	if (!str_eq(st_pass_end(&f.pass), ST_PASS_END)) {
 		going = st_pull_page(p, s, &f.pass);
-	} else if (g->applied < st_pass_index(&f.pass)) {
+	} else if (g->raft->applied < st_pass_index(&f.pass)) {
 		going = st_pull_await(g, &f.pass, st_pass_index(&f.pass));
 	} else if (f.pass.lacks_history && !st_pull_history(p, &f.pass)) {
 		going = GOING_AGAIN;
@@ -850,7 +839,7 @@ step(struct st_group *g, struct pull_inventory *inventory)
 		return GOING_DONE;
 	/* Another leader had the entries after all. */
 	if (!g->resync.begun && !g->resync.damaged &&
-	    g->committed > g->resync.behind)
+	    g->raft->committed > g->resync.behind)
 		return GOING_DONE;
 	p.source = whom_to_ask(&p);
 	if (!p.source) {
@@ -959,7 +948,8 @@ st_resync_want(struct st_group *g, uint64_t behind)
 			LOG(g->node->world, LOG_INFO, "resync", "wanted",
 			    "placement=%u slot=%u applied=%" PRIu64
 			    " behind=%" PRIu64,
-			    g->gid.placement, g->gid.slot, g->applied, behind);
+			    g->gid.placement, g->gid.slot, g->raft->applied,
+			    behind);
 		}
 	}
 	enqueue(g);
@@ -979,7 +969,7 @@ st_resync_damaged(struct st_group *g)
 	metric_inc(M_NODE_RESYNCS);
 	LOG(g->node->world, LOG_ERROR, "resync", "damaged",
 	    "placement=%u slot=%u applied=%" PRIu64, g->gid.placement,
-	    g->gid.slot, g->applied);
+	    g->gid.slot, g->raft->applied);
 	st_group_step_down(g);
 	cond_broadcast(&g->changed);
 	enqueue(g);
@@ -995,7 +985,7 @@ st_resync_resume(struct st_group *g, struct str corrupt)
 	g->resync.begun = true;
 	LOG(g->node->world, LOG_INFO, "resync", "resumed",
 	    "placement=%u slot=%u applied=%" PRIu64, g->gid.placement,
-	    g->gid.slot, g->applied);
+	    g->gid.slot, g->raft->applied);
 	/* It may have been cut short before anybody saw it begin. */
 	observe_reset(g);
 	enqueue(g);

@@ -42,8 +42,4 @@ bool st_resync_empty(struct st_group *g, uint32_t ask, struct st_emptied *out);
 /* Goes on with what a stop or a crash has cut short. */
 void st_resync_start(struct st_node *n);
 
-/* Who gave a page had applied that entry: if it is in this log, it is committed
- * here, too. */
-void st_resync_given(struct st_group *g, const struct st_place *at);
-
 #endif

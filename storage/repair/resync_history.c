@@ -87,8 +87,8 @@ next_sender(const struct pull *p, struct senders *s)
 	ASSERT(s->best);
 	if (s->chosen)
 		return s->leader;
-	while (s->tried < g->n_members) {
-		uint32_t member = g->members[s->tried++];
+	while (s->tried < g->raft->n_members) {
+		uint32_t member = g->raft->members[s->tried++];
 
 		if (member != s->leader && member != p->node->id.member &&
 		    st_link_alive(p->node, member))
@@ -192,7 +192,7 @@ st_pull_history(struct pull *p, const struct st_pass *pass)
 	const struct cl_object *o;
 	size_t at = 0;
 
-	ASSERT(g->incomplete && g->applied >= m.applied);
+	ASSERT(g->incomplete && g->raft->applied >= m.applied);
 	if (!copy_pages(p, &m))
 		return false;
 	c = st_catalog_pin(p->node, p->arena);

@@ -6,6 +6,7 @@
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
 #include "storage/raft/apply.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/room.h"
 #include "storage/repair/clear.h"
 #include "storage/repair/corrupt.h"
@@ -160,7 +161,7 @@ install_job(struct kv *kv, void *arg)
 {
 	struct install *x = arg;
 	uint64_t applied = st_pull_read_applied(kv, x->arena, x->gid);
-	const struct st_place at = {
+	const struct raft_position at = {
 	    {x->page->round, x->page->member, x->page->incarnation},
 	    x->page->index};
 	struct st_pass pass;
@@ -292,14 +293,15 @@ turn_us(const struct st_node *n, uint64_t alone)
 enum going
 st_pull_await(struct st_group *g, const struct st_pass *pass, uint64_t index)
 {
-	uint64_t before = g->applied;
+	uint64_t before = g->raft->applied;
 
 	if (!mutate("given_forgotten"))
-		st_resync_given(g, &pass->given);
+		st_group_learn_commit(g, &pass->given);
 	cond_wait(&g->changed,
 	    world_mono_us(g->node->world) + turn_us(g->node, APPLY_US));
-	return g->applied > before || g->applied >= index ? GOING_ON
-							  : GOING_AGAIN;
+	return g->raft->applied > before || g->raft->applied >= index
+		   ? GOING_ON
+		   : GOING_AGAIN;
 }
 
 void
@@ -370,7 +372,7 @@ fetch_page(struct pull *p, struct install *x, const struct st_pass *pass,
 {
 	struct cl_resync_get m = {.what = CL_RESYNC_ROWS,
 	    .after = x->after,
-	    .applied = p->group->applied};
+	    .applied = p->group->raft->applied};
 	bool fits;
 
 	if (own)
@@ -426,7 +428,7 @@ st_pull_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 	if (!ok || x.result == INSTALL_OLD)
 		return GOING_AGAIN;
 	if (x.result == INSTALL_CROWDED)
-		return st_pull_await(g, pass, g->applied + 1);
+		return st_pull_await(g, pass, g->raft->applied + 1);
 	if (x.result == INSTALL_NOTHING)
 		return GOING_ON;
 	if (own)

@@ -121,14 +121,14 @@ stop_at(struct st_group *g, uint64_t index)
 {
 	uint64_t until = world_mono_us(g->node->world) + REACH_US;
 
-	if (g->stop_at || g->applied > index)
+	if (g->stop_at || g->raft->applied > index)
 		return false;
 	g->stop_at = index;
-	while (g->applied < index)
+	while (g->raft->applied < index)
 		if (cond_wait(&g->changed, until) != WAKE_EVENT)
 			break;
 	g->stop_at = 0;
-	if (g->applied == index)
+	if (g->raft->applied == index)
 		return true;
 	st_group_committed(g);
 	return false;
@@ -146,7 +146,7 @@ digests_at(struct st_group *g, struct arena *a, const struct cl_digest_get *m,
 		return CL_REFUSE_BUSY;
 	/* No wait since it stopped there: nothing goes on before this. */
 	st_group_hold(g);
-	ASSERT(g->applied >= index && !g->applying);
+	ASSERT(g->raft->applied >= index && !g->applying);
 	s = st_scratch_new(g->node, "digests");
 	j = (struct digest_job){.arena = s->arena,
 	    .gid = g->gid,
@@ -182,7 +182,7 @@ digests_of(struct st_group *g, struct arena *a, const struct cl_digest_get *m,
 		why = CL_REFUSE_LEADER;
 	out->reason = (uint8_t)why;
 	out->wrong = wrong || st_corrupt_has_row(g);
-	out->index = why || !m->index ? g->applied : m->index;
+	out->index = why || !m->index ? g->raft->applied : m->index;
 }
 
 struct err *
@@ -238,7 +238,7 @@ struct scrub {
 	struct st_node *node;
 	struct st_group *group;
 	struct arena *arena;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	struct asker askers[CL_COPIES_MAX]; /* the first is the leader */
 	uint32_t n, running;
 	struct cond ended;
@@ -328,16 +328,16 @@ static bool
 align(struct scrub *s)
 {
 	const struct st_group *g = s->group;
-	uint64_t last = g->last;
+	uint64_t last = g->raft->last;
 
 	for (int i = 0; i < ATTEMPTS; i++) {
-		uint64_t moved = g->last - last;
+		uint64_t moved = g->raft->last - last;
 
-		if (!st_group_leads(g, &s->ballot) || !g->applied)
+		if (!st_group_leads(g, &s->ballot) || !g->raft->applied)
 			return false;
-		last = g->last;
-		if (ask_all(
-			s, moved ? last + moved / 4 + 1 : g->applied, false))
+		last = g->raft->last;
+		if (ask_all(s, moved ? last + moved / 4 + 1 : g->raft->applied,
+			false))
 			return true;
 		fiber_sleep(
 		    s->node->world, world_mono_us(s->node->world) + POLL_US);
@@ -405,7 +405,7 @@ leave_a_leader(struct scrub *s, const struct st_opinion *o, uint32_t odd)
 		sound++;
 	ASSERT(sound < s->n);
 	st_group_hand_over(s->group, s->askers[sound].member);
-	return s->group->promise.member == s->askers[sound].member;
+	return s->group->raft->vote.member == s->askers[sound].member;
 }
 
 /* Two scrubs that overlap may trust different replicas, and together would have
@@ -516,13 +516,13 @@ open_scrub(struct scrub *s, struct st_group *g, struct arena *a)
 	s->node = g->node;
 	s->group = g;
 	s->arena = a;
-	s->ballot = g->ballot;
+	s->ballot = g->raft->term;
 	s->verdicts = g->verdicts;
 	cond_init(&s->ended, g->node->world);
 	s->askers[s->n++].member = self;
-	for (uint32_t i = 0; i < g->n_members; i++)
-		if (g->members[i] != self)
-			s->askers[s->n++].member = g->members[i];
+	for (uint32_t i = 0; i < g->raft->n_members; i++)
+		if (g->raft->members[i] != self)
+			s->askers[s->n++].member = g->raft->members[i];
 	for (uint32_t i = 0; i < s->n; i++)
 		s->askers[i].scrub = s;
 }
@@ -757,8 +757,8 @@ repair_group(struct repair *r, struct st_group *g)
 	r->out->bytes -= was.bytes;
 	m = &r->mends[r->n_mends++];
 	m->group = g;
-	m->n = g->n_members;
-	memcpy(m->members, g->members, m->n * sizeof *m->members);
+	m->n = g->raft->n_members;
+	memcpy(m->members, g->raft->members, m->n * sizeof *m->members);
 }
 
 static struct st_group *

@@ -63,7 +63,7 @@ st_shed_serve_size(struct st_request *r, void *msg)
 	    g->resync.last_resort || g->resync.sheds)
 		return ERR(r->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "this node has no complete replica of that group");
-	out.applied = g->applied;
+	out.applied = g->raft->applied;
 	st_reply(r, CL_MSG_REPLICA_SIZE, &out);
 	return NULL;
 }
@@ -87,7 +87,7 @@ has_smaller_replica(
 		return false;
 	other = reply.msg;
 	return other->bytes <= bytes &&
-	       other->applied >= g->last + !g->incomplete;
+	       other->applied >= g->raft->last + !g->incomplete;
 }
 
 static bool
@@ -107,15 +107,16 @@ consider(struct st_group *g, struct arena *a)
 	    own / GAIN_PART > GAIN_BYTES ? own / GAIN_PART : GAIN_BYTES;
 	uint32_t smaller = 0;
 
-	for (uint32_t i = 0; own >= gain && i < g->n_members; i++)
-		smaller += has_smaller_replica(g, a, g->members[i], own - gain);
-	if (!may_shed(g) || smaller * 2 <= g->n_members)
+	for (uint32_t i = 0; own >= gain && i < g->raft->n_members; i++)
+		smaller +=
+		    has_smaller_replica(g, a, g->raft->members[i], own - gain);
+	if (!may_shed(g) || smaller * 2 <= g->raft->n_members)
 		return;
 	LOG(g->node->world, LOG_WARN, "resync", "sheds",
 	    "placement=%u slot=%u bytes=%" PRIu64, g->gid.placement,
 	    g->gid.slot, own);
 	g->resync.sheds = true;
-	st_resync_want(g, g->last);
+	st_resync_want(g, g->raft->last);
 }
 
 void

@@ -9,6 +9,7 @@
 #include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/catalog.h"
+#include "storage/raft/driver.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
@@ -245,7 +246,7 @@ struct giving {
 	uint32_t from;
 	const struct cl_resync_get *m;
 	struct st_group *group;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	bool leading;
 	bool follows; /* this replica is a follower, which sends only history */
 	uint64_t until_us;
@@ -258,12 +259,9 @@ struct giving {
 static void
 take_release(struct st_group *g, uint32_t from, const struct cl_resync_get *m)
 {
-	struct st_ballot b = {m->round, from, m->incarnation};
+	struct raft_term b = {m->round, from, m->incarnation};
 
-	if (g->leader == from)
-		g->leader = 0;
-	if (m->round && st_ballot_cmp(&g->promise, &b) == 0)
-		st_group_released(g);
+	st_group_leader_gone(g, from, m->round ? &b : NULL);
 }
 
 /* A leader gives, be it one that cannot serve yet because too few copies are
@@ -292,7 +290,7 @@ begin(struct giving *x, uint64_t catalog)
 		return false;
 	}
 	x->group = g;
-	x->ballot = g->ballot;
+	x->ballot = g->raft->term;
 	x->leading = g->state == ST_GROUP_LEADING;
 	return true;
 }
@@ -301,7 +299,7 @@ static bool
 still_leads(const struct giving *x)
 {
 	return st_group_is_leader(x->group) &&
-	       st_ballot_cmp(&x->group->ballot, &x->ballot) == 0;
+	       raft_term_cmp(&x->group->raft->term, &x->ballot) == 0;
 }
 
 /* The learner has applied, or has in its log, entries up to `applied`: a page
@@ -313,8 +311,8 @@ reach(struct giving *x)
 	struct st_group *g = x->group;
 	uint64_t until = world_mono_us(x->node->world) + REACH_US;
 
-	while (still_leads(x) && g->applied < x->m->applied &&
-	       g->applied < g->last)
+	while (still_leads(x) && g->raft->applied < x->m->applied &&
+	       g->raft->applied < g->raft->last)
 		if (cond_wait(&g->changed, until) != WAKE_EVENT) {
 			if (x->m->what != CL_RESYNC_STATE ||
 			    mutate("state_waited_for"))
@@ -346,20 +344,19 @@ learn_adoption(struct giving *x)
 {
 	struct st_group *g = x->group;
 	const struct st_entry *e = st_adopted_pending(g);
-	struct st_place at;
+	struct raft_position at;
 	uint64_t round;
 
 	if (!e || mutate("adoption_not_inferred"))
 		return;
-	at = (struct st_place){e->ballot, e->index};
-	round = ++g->confirm;
-	st_replicate_wake(g);
-	while (still_leads(x) && !st_group_confirmed(g, round))
+	at = (struct raft_position){e->ballot, e->index};
+	round = st_group_ask_quorum(g);
+	while (still_leads(x) && !raft_confirmed(g->core, round))
 		if (cond_wait(&g->changed, x->until_us) != WAKE_EVENT)
 			return;
 	if (still_leads(x))
-		st_resync_given(g, &at);
-	while (still_leads(x) && g->applied < at.index &&
+		st_group_learn_commit(g, &at);
+	while (still_leads(x) && g->raft->applied < at.index &&
 	       cond_wait(&g->changed, x->until_us) == WAKE_EVENT)
 		continue;
 }
@@ -554,12 +551,13 @@ begin_as_follower(struct giving *x, uint64_t catalog)
 
 	if (!g || x->node->witness || !st_group_complete(g))
 		return false;
-	while (g->state == ST_GROUP_FOLLOWING && g->applied < x->m->applied &&
+	while (g->state == ST_GROUP_FOLLOWING &&
+	       g->raft->applied < x->m->applied &&
 	       cond_wait(&g->changed, until) == WAKE_EVENT)
 		continue;
 	x->group = g;
 	x->follows = g->state == ST_GROUP_FOLLOWING && st_group_complete(g) &&
-		     g->applied >= x->m->applied;
+		     g->raft->applied >= x->m->applied;
 	return x->follows;
 }
 

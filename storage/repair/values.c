@@ -138,7 +138,7 @@ await_applied(const struct st_check *x, struct cl_log_index at, uint64_t until)
 	struct st_group *g =
 	    st_group_open(x->node, st_check_gid(x, at.group), 0, until, &why);
 
-	while (g && st_group_complete(g) && g->applied < at.index)
+	while (g && st_group_complete(g) && g->raft->applied < at.index)
 		if (cond_wait(&g->changed, until) != WAKE_EVENT)
 			return false;
 	return g && st_group_complete(g);

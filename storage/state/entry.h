@@ -134,7 +134,7 @@ struct st_forget {
 struct st_entry {
 	bool summed; /* ST_ENTRY_SUMMED */
 	enum st_entry_kind kind;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	uint64_t index;
 	cl_stamp stamp;
 	struct st_op op; /* proposal */
@@ -153,7 +153,7 @@ struct st_entry {
 	cl_stamp committed;
 	uint32_t part; /* prepare */
 	cl_stamp age;
-	struct st_ballot coordinator;
+	struct raft_term coordinator;
 	struct st_gid decides;
 	const struct str *shared; /* keys of conditions */
 	uint32_t n_shared;

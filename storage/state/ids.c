@@ -1,29 +1,17 @@
 #include "storage/state/ids.h"
 
-int
-st_ballot_cmp(const struct st_ballot *a, const struct st_ballot *b)
-{
-	if (a->round != b->round)
-		return a->round < b->round ? -1 : 1;
-	if (a->member != b->member)
-		return a->member < b->member ? -1 : 1;
-	if (a->incarnation != b->incarnation)
-		return a->incarnation < b->incarnation ? -1 : 1;
-	return 0;
-}
-
 void
-st_ballot_put(struct buf *b, const struct st_ballot *v)
+st_ballot_put(struct buf *b, const struct raft_term *v)
 {
 	buf_le64(b, v->round);
 	buf_le32(b, v->member);
 	buf_le32(b, v->incarnation);
 }
 
-struct st_ballot
+struct raft_term
 st_ballot_get(struct cur *c)
 {
-	struct st_ballot v;
+	struct raft_term v;
 
 	v.round = cur_le64(c);
 	v.member = cur_le32(c);
@@ -110,14 +98,14 @@ st_key_promise(struct buf *b, struct st_gid g)
 }
 
 void
-st_promise_put(struct buf *b, const struct st_ballot *v)
+st_promise_put(struct buf *b, const struct raft_term *v)
 {
 	buf_u8(b, 1);
 	st_ballot_put(b, v);
 }
 
 bool
-st_promise_get(struct str bytes, struct st_ballot *v)
+st_promise_get(struct str bytes, struct raft_term *v)
 {
 	struct cur c = cur_of(bytes);
 	unsigned format = cur_u8(&c);

@@ -58,6 +58,7 @@
 #include "base/buf.h"
 #include "base/world.h"
 #include "cluster/stamp.h"
+#include "raft/raft.h"
 
 /* The letters of all records that a group has. */
 #define ST_GROUP_RECORDS "DEGMPQRSTVYox"
@@ -70,16 +71,8 @@ struct st_gid {
 	uint32_t epoch;
 };
 
-/* Raft's term, unique per group: compared as a whole, in this order. */
-struct st_ballot {
-	uint64_t round;
-	uint32_t member;
-	uint32_t incarnation;
-};
-
-int st_ballot_cmp(const struct st_ballot *a, const struct st_ballot *b);
-void st_ballot_put(struct buf *b, const struct st_ballot *v);
-struct st_ballot st_ballot_get(struct cur *c);
+void st_ballot_put(struct buf *b, const struct raft_term *v);
+struct raft_term st_ballot_get(struct cur *c);
 
 /* A transaction over several groups: the group that decides, and a stamp that
  * the member which began it issued for it alone, since no node issues one
@@ -105,8 +98,8 @@ void st_key_group(struct buf *b, struct st_gid g);
 void st_key_members(struct buf *b, struct st_gid g);
 void st_key_promise(struct buf *b, struct st_gid g);
 /* Its record. Format 1. */
-void st_promise_put(struct buf *b, const struct st_ballot *v);
-bool st_promise_get(struct str bytes, struct st_ballot *v);
+void st_promise_put(struct buf *b, const struct raft_term *v);
+bool st_promise_get(struct str bytes, struct raft_term *v);
 void st_key_session(struct buf *b, struct st_gid g, const uint8_t *session);
 void st_key_schema(struct buf *b, struct st_gid g, uint32_t table);
 /* `key` empty: the prefix of all with that stamp. */

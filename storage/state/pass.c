@@ -21,7 +21,7 @@ st_pass_put(struct buf *b, const struct st_pass *p)
 		buf_lenstr(b, p->ranges[i].upto);
 		buf_varint(b, p->ranges[i].index);
 	}
-	st_ballot_put(b, &p->given.ballot);
+	st_ballot_put(b, &p->given.term);
 	buf_le64(b, p->given.index);
 	if (p->mode == ST_PASS_FULL)
 		return;
@@ -60,7 +60,7 @@ st_pass_get(struct str bytes, struct st_pass *p)
 		p->ranges[i].index = cur_varint(&c);
 	}
 	p->n = (uint32_t)n;
-	p->given.ballot = st_ballot_get(&c);
+	p->given.term = st_ballot_get(&c);
 	p->given.index = cur_le64(&c);
 	return (format != FORMAT_MODE || get_mode(&c, p)) && cur_done(&c);
 }
@@ -110,8 +110,8 @@ merge(struct st_pass *p, uint64_t applied)
 }
 
 bool
-st_pass_add(
-    struct st_pass *p, struct str upto, struct st_place at, uint64_t applied)
+st_pass_add(struct st_pass *p, struct str upto, struct raft_position at,
+    uint64_t applied)
 {
 	merge(p, applied);
 	if (p->n == ST_RANGES_MAX)

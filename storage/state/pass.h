@@ -7,7 +7,7 @@
 #define STORAGE_STATE_PASS_H
 
 #include "cluster/stamp.h"
-#include "storage/state/raft.h"
+#include "storage/state/ids.h"
 
 #define ST_RANGES_MAX 64u
 /* Above every row key: the end of the last range. */
@@ -34,13 +34,13 @@ enum st_pass_mode {
  * and stands for `lacks_history`. Format 4 is for the modes other than
  * ST_PASS_FULL, and adds `lacks_history` 1, `mode` 1 and `since` 8. */
 struct st_pass {
-	struct st_ballot ballot; /* of the entry up to which */
+	struct raft_term ballot; /* of the entry up to which */
 	uint64_t begun;          /* the state was that it began with */
 	uint32_t n;
 	struct st_range ranges[ST_RANGES_MAX];
 	/* The last entry that a page came with: nobody else who is alive may
 	 * know that it is committed. */
-	struct st_place given;
+	struct raft_position given;
 	/* Some rows came without raising a horizon, so their history must be
 	 * fetched before the replica is complete. */
 	bool lacks_history;
@@ -60,7 +60,7 @@ struct str st_pass_end(const struct st_pass *p);
 uint64_t st_pass_index(const struct st_pass *p);
 /* The next range, as of entry `at`; what is below `applied` is told apart no
  * more. False: too many are above it. */
-bool st_pass_add(
-    struct st_pass *p, struct str upto, struct st_place at, uint64_t applied);
+bool st_pass_add(struct st_pass *p, struct str upto, struct raft_position at,
+    uint64_t applied);
 
 #endif

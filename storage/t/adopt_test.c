@@ -180,7 +180,7 @@ verdict_on(struct st_group *g, enum st_entry_kind kind, uint64_t catalog)
 {
 	const struct st_adopted_frame f = {catalog, true};
 	const struct st_entry e = {.kind = kind,
-	    .index = g->last + 1,
+	    .index = g->raft->last + 1,
 	    .stamp = g->last_stamp + 1,
 	    .version = 1,
 	    .adopted = &(struct st_schema){CL_ID_FIRST, 1},
@@ -247,8 +247,9 @@ check_before_arrival(struct scene *x)
 	struct st_group *g = x->target[SECOND];
 	uint64_t version = st_node_catalog_version(g->node);
 
-	AWAIT(st_adopted_number(g, g->last) == 1 &&
-	      st_adopted_number(x->target[FIRST], x->target[FIRST]->applied));
+	AWAIT(st_adopted_number(g, g->raft->last) == 1 &&
+	      st_adopted_number(
+		  x->target[FIRST], x->target[FIRST]->raft->applied));
 	CHECK(reports_done(x, FIRST));
 	CHECK(!reports_done(x, SECOND));
 	CHECK(st_adopted_relies_on(x->source[SECOND]));
@@ -287,6 +288,25 @@ check_after_arrival(struct scene *x)
 	CHECK(x->target[FIRST]->applied_stamp > x->stamp);
 }
 
+/* Starts the replica's Raft again, from what it has stored. */
+static void
+forget_commit_index(struct st_group *g)
+{
+	const struct raft_status was = *g->raft;
+
+	AWAIT(g->raft->flushed == was.last &&
+	      g->raft->votes_flushed == was.votes);
+	raft_open(g->core, g->node->id.member, g->node->id.incarnation,
+	    (struct raft_position){was.applied_term, was.applied},
+	    was.compacted);
+	for (uint64_t i = was.applied + 1; i <= was.last; i++)
+		raft_append(g->core,
+		    (struct raft_position){
+			g->ring[i & (g->ring_size - 1)]->entry.ballot, i});
+	raft_start(g->core, was.vote);
+	raft_set_members(g->core, was.members, was.n_members);
+}
+
 /* The first node goes. The second has the entry but, as after a restart, not
  * its commit index, and can commit nothing before the third has a snapshot. */
 static void
@@ -296,7 +316,7 @@ check_repair(struct scene *x)
 
 	nr_node_stop(&nr);
 	st_group_step_down(g);
-	g->committed = g->matched = g->applied;
+	forget_commit_index(g);
 	st_group_release(g);
 	x->target[THIRD]->resync.running = false;
 	st_group_release(x->target[THIRD]);

@@ -70,9 +70,9 @@ lead_alone(struct rig *r)
 	nr_node(&nr);
 	start_second(&a, "second", true);
 	g = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
-	for (int i = 0; i < RIG_WAIT_MS && g->n_members < 2; i++)
+	for (int i = 0; i < RIG_WAIT_MS && g->raft->n_members < 2; i++)
 		rig_sleep(r, 1000);
-	CHECK(g->n_members == 2 && g->state == ST_GROUP_LEADING);
+	CHECK(g->raft->n_members == 2 && g->state == ST_GROUP_LEADING);
 	stop_second(&a);
 	st_pending_unref(st_group_append(g, &e));
 	return g;
@@ -143,7 +143,7 @@ struct cl_resolve
 prepare_part(const struct cl_propose *p, const struct st_group *coordinator,
     uint64_t routed, enum cl_outcome expected)
 {
-	const struct st_ballot *b = &coordinator->ballot;
+	const struct raft_term *b = &coordinator->raft->term;
 	const struct cl_prepare m = {.placement = p->placement,
 	    .slot = p->slot,
 	    .epoch = p->epoch,

@@ -431,7 +431,7 @@ old_wish(struct rig *r)
 	(void)r;
 	wish_for_one_copy(g->gid);
 	CHECK(asked_to_move(g) != CL_SLOT_DONE);
-	CHECK(g->n_members == 2);
+	CHECK(g->raft->n_members == 2);
 	nr_node_stop(&nr);
 }
 

@@ -706,8 +706,8 @@ before_retiring(struct rig *r)
 	g = st_group_lead(nr.node, retired_gid, 0, WORLD_FOREVER, &why);
 	MUST(g != NULL);
 	m.txn_placement = RETIRED;
-	m.round = g->ballot.round;
-	m.member = g->ballot.member;
+	m.round = g->raft->term.round;
+	m.member = g->raft->term.member;
 	m.deadline += CL_STAMP_OF_MS(50000);
 	CHECK(prepare(&m, &out) == CL_APPLIED);
 	nr_drop_table(&nr, dropped);

@@ -172,7 +172,8 @@ high_indexes(struct rig *r)
 	CHECK(cl_catalog_table(other.node->catalog.snap, id) != NULL);
 	CHECK(cl_catalog_version(other.node->catalog.snap) > UINT32_MAX);
 	g = catalog_group(other.node);
-	CHECK(g->applied > UINT32_MAX && g->last_ballot.round > UINT32_MAX);
+	CHECK(g->raft->applied > UINT32_MAX &&
+	      g->raft->last_term.round > UINT32_MAX);
 	stop_second(&other);
 	nr_node_stop(&nr);
 }

@@ -69,7 +69,7 @@ prepare(struct cl_write *w, uint8_t *row)
 	e.txn = txn;
 	e.part = 2;
 	e.age = 5;
-	e.coordinator = (struct st_ballot){6, 7, 8};
+	e.coordinator = (struct raft_term){6, 7, 8};
 	e.decides = (struct st_gid){9, 10, 11};
 	e.deadline = 12;
 	e.shared = shared;
@@ -352,7 +352,7 @@ what_is_encoded_is_decoded(void)
 	st_entry_encode(&b, &e);
 	CHECK(st_entry_decode(arena, buf_view(&b), &out) == NULL);
 	CHECK(out.kind == e.kind && out.index == 9 && out.stamp == e.stamp);
-	CHECK(st_ballot_cmp(&out.ballot, &e.ballot) == 0);
+	CHECK(raft_term_cmp(&out.ballot, &e.ballot) == 0);
 	CHECK(out.op.sequence == 300 && out.op.answered == 7);
 	CHECK(out.n_writes == 2 && str_eq(out.writes[1].key, STR("k2")));
 	CHECK(cl_row_head(out.writes[0].value, &h) && h.stamp == e.stamp);
@@ -431,15 +431,15 @@ riders_precede_their_carrier(void)
 static void
 ballots_are_compared_as_a_whole(void)
 {
-	struct st_ballot a = {5, 2, 1}, b = a;
+	struct raft_term a = {5, 2, 1}, b = a;
 
-	CHECK(st_ballot_cmp(&a, &b) == 0);
+	CHECK(raft_term_cmp(&a, &b) == 0);
 	b.incarnation = 2;
-	CHECK(st_ballot_cmp(&a, &b) < 0);
+	CHECK(raft_term_cmp(&a, &b) < 0);
 	a.member = 3;
-	CHECK(st_ballot_cmp(&a, &b) > 0);
+	CHECK(raft_term_cmp(&a, &b) > 0);
 	b.round = 6;
-	CHECK(st_ballot_cmp(&a, &b) < 0);
+	CHECK(raft_term_cmp(&a, &b) < 0);
 }
 
 static void

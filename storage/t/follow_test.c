@@ -1,6 +1,7 @@
 /* What a member makes of the entries, commit indexes and states of leaders that
  * come and go, also while it stops. Frames of those who are gone are made by
  * hand. */
+#include "storage/raft/driver.h"
 #include "storage/raft/follow.h"
 
 #include "regress/lib/cu.h"
@@ -73,7 +74,7 @@ committed_after_beat(struct cl_group_index *c, uint32_t incarnation)
 
 	MUST(!st_beat_serve(nr.node, nr.r.arena, 2, &m, &out));
 	MUST(out.n_applied == 1);
-	return st_group_find(nr.node, c->placement, c->slot)->committed;
+	return st_group_find(nr.node, c->placement, c->slot)->raft->committed;
 }
 
 static uint64_t
@@ -82,9 +83,10 @@ applied_soon(const struct cl_group_index *c)
 	const struct st_group *g =
 	    st_group_find(nr.node, c->placement, c->slot);
 
-	for (int i = 0; i < RIG_WAIT_MS && g->applied < g->committed; i++)
+	for (int i = 0;
+	     i < RIG_WAIT_MS && g->raft->applied < g->raft->committed; i++)
 		rig_sleep(&nr.r, 1000);
-	return g->applied;
+	return g->raft->applied;
 }
 
 /* Another member had applied the entry at that index of that round, which is
@@ -93,10 +95,10 @@ static void
 given_page(const struct cl_group_index *c, uint64_t round, uint32_t incarnation)
 {
 	struct st_group *g = st_group_find(nr.node, c->placement, c->slot);
-	struct st_place at = {{round, 2, incarnation}, c->index};
+	struct raft_position at = {{round, 2, incarnation}, c->index};
 
-	st_resync_given(g, &at);
-	CHECK(g->committed == 0);
+	st_group_learn_commit(g, &at);
+	CHECK(g->raft->committed == 0);
 }
 
 /* As both_members, and then the second one is gone. Returns the incarnation
@@ -153,7 +155,7 @@ a_commit_index_counts_in_its_own_ballot_only(void)
 /* What a crash leaves of a copy that has all pages, as of its log's last entry,
  * and has not heard that this is committed. */
 static void
-leave_pass(struct st_gid gid, struct st_place last)
+leave_pass(struct st_gid gid, struct raft_position last)
 {
 	struct st_pass pass = {.n = 0};
 	struct buf key, value;
@@ -190,7 +192,7 @@ restarted_with_pages(struct rig *r)
 	MUST(g != NULL);
 	for (int i = 0; i < RIG_WAIT_MS && g->incomplete; i++)
 		rig_sleep(r, 1000);
-	CHECK(!g->incomplete && g->applied >= 2);
+	CHECK(!g->incomplete && g->raft->applied >= 2);
 	stop_second(&s);
 	nr_node_stop(&nr);
 }
@@ -244,10 +246,11 @@ serve_rivals(struct cl_group_index c, uint32_t incarnation, unsigned kinds)
 	}
 	for (int i = 0; i < RIVALS; i++) {
 		const struct cl_append_ack *a = all[i].out.acks;
-		struct st_place at = {g->promise, a->last};
+		struct raft_position at = {g->raft->vote, a->last};
 
-		if (a->result == CL_APPEND_OK && a->round == g->promise.round)
-			CHECK(st_group_is_pending(g, &at));
+		if (a->result == CL_APPEND_OK &&
+		    a->round == g->raft->vote.round)
+			CHECK(raft_is_pending(g->core, &at));
 	}
 }
 
@@ -275,11 +278,10 @@ what_a_leader_was_acknowledged_stays_whatever_frames_meet(void)
 static void
 told_applied(struct st_group *g, uint64_t index, uint64_t round)
 {
-	st_replicate_learn(
-	    g, &(struct cl_append_ack){.applied = index,
-		   .applied_round = round,
-		   .applied_member = g->ballot.member,
-		   .applied_incarnation = g->ballot.incarnation});
+	struct raft_position at = {g->raft->term, index};
+
+	at.term.round = round;
+	st_group_learn_commit(g, &at);
 }
 
 /* A successor may have committed an entry of its own at that index, or one of a
@@ -288,15 +290,15 @@ static void
 told_by_a_copy(struct rig *r)
 {
 	struct st_group *g = lead_alone(r);
-	uint64_t committed = g->committed, round = g->ballot.round;
+	uint64_t committed = g->raft->committed, round = g->raft->term.round;
 
-	MUST(committed < g->last);
-	told_applied(g, g->last, round + 1);
-	told_applied(g, g->last, round - 1);
-	told_applied(g, g->last + 1, round);
-	CHECK(g->committed == committed);
-	told_applied(g, g->last, round);
-	CHECK(g->committed == g->last);
+	MUST(committed < g->raft->last);
+	told_applied(g, g->raft->last, round + 1);
+	told_applied(g, g->raft->last, round - 1);
+	told_applied(g, g->raft->last + 1, round);
+	CHECK(g->raft->committed == committed);
+	told_applied(g, g->raft->last, round);
+	CHECK(g->raft->committed == g->raft->last);
 	nr_node_stop(&nr);
 }
 
@@ -346,13 +348,13 @@ deposed(struct rig *r)
 	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
 	CHECK(out.acks[0].result == CL_APPEND_OK);
 	g = st_group_find(nr.node, c.placement, c.slot);
-	CHECK(g->leader == 2);
+	CHECK(g->raft->leader == 2);
 	stand_as_third(&c);
-	CHECK(g->leader == 0);
+	CHECK(g->raft->leader == 0);
 	/* Nor must it follow that one because of a frame that comes late. */
 	MUST(!st_append_serve(
 	    nr.node, r->arena, 2, &m, st_node_catalog_version(nr.node), &out));
-	CHECK(out.acks[0].result == CL_APPEND_BALLOT && g->leader == 0);
+	CHECK(out.acks[0].result == CL_APPEND_BALLOT && g->raft->leader == 0);
 	settle(&s);
 	stop_second(&s);
 	nr_node_stop(&nr);
@@ -445,7 +447,7 @@ bound_to_idle_node(struct rig *r)
 	struct cl_voted out;
 	uint64_t begun = world_mono_us(r->world);
 
-	st_group_promise(g, &(struct st_ballot){10, 2, s.node->id.incarnation});
+	st_group_promise(g, &(struct raft_term){10, 2, s.node->id.incarnation});
 	CHECK(!st_group_lead(nr.node, gid, 0, soon(), &who) && who.leader == 2);
 	CHECK(world_mono_us(r->world) - begun < 2 * nr.conf.leader_lease_us);
 	MUST(!st_vote_serve(nr.node, r->arena, 3, &m, true, &out));
@@ -463,37 +465,6 @@ a_bound_replica_redirects_until_it_sees_a_later_term(void)
 	on_cluster(bound_to_idle_node);
 }
 
-/* The followers of a leader that has handed over vote only for a candidate that
- * passes on that leader's promise. */
-static void
-handed_over_by_many(struct rig *r)
-{
-	struct cl_lead m = {.epoch = 1};
-
-	(void)r;
-	(void)second_is_gone(&m.placement);
-	m.incarnation = nr.node->id.incarnation;
-	for (uint32_t from = 3; from < 3 * CL_COPIES_MAX; from++) {
-		const struct st_group *g;
-		bool kept = false;
-
-		m.round = 10 * (uint64_t)from;
-		MUST(st_lead_serve(nr.node, from, &m));
-		g = st_group_find(nr.node, m.placement, m.slot);
-		for (uint32_t i = 0; i < CL_COPIES_MAX; i++)
-			kept |= g->heard[i].member == from &&
-				g->heard[i].promise.round == m.round;
-		CHECK(kept);
-	}
-	nr_node_stop(&nr);
-}
-
-static void
-the_last_promise_is_kept_after_any_number_of_leaders(void)
-{
-	on_cluster(handed_over_by_many);
-}
-
 /* A replica that is being rebuilt cannot lead. The former leader stays bound by
  * its promise until the replica takes that term, and releases it. */
 static void
@@ -509,8 +480,8 @@ handed_over_to_damaged(struct rig *r)
 	g->resync.damaged = true;
 	(void)st_lead_serve(nr.node, 2, &m);
 	st_group_decline(g);
-	CHECK(g->promise.member == nr.node->id.member &&
-	      g->promise.round == m.round);
+	CHECK(g->raft->vote.member == nr.node->id.member &&
+	      g->raft->vote.round == m.round);
 	g->resync.damaged = false;
 	nr_node_stop(&nr);
 }
@@ -631,11 +602,11 @@ given_log(struct st_node *n, struct st_gid gid, const uint8_t *rounds,
 	    n, nr.r.arena, GONE, &m, st_node_catalog_version(nr.node), &out));
 	MUST(out.acks[0].result == CL_APPEND_OK);
 	g = st_group_exactly(n, gid);
-	for (int i = 0; i < 30000 && g->trimmed + 1 < committed; i++) {
+	for (int i = 0; i < 30000 && g->raft->compacted + 1 < committed; i++) {
 		st_log_trim_all(n);
 		rig_sleep(&nr.r, 1000);
 	}
-	MUST(g->trimmed + 1 >= committed);
+	MUST(g->raft->compacted + 1 >= committed);
 	return g;
 }
 
@@ -707,7 +678,7 @@ sound_tail(struct rig *r)
 	(void)r;
 	given_log(nr.node, gid, leader_log, COMMITTED);
 	g = given_log(s.node, gid, leader_log, 1);
-	acknowledged = g->last;
+	acknowledged = g->raft->last;
 	st_resync_damaged(g);
 	CHECK(gets_to_lead(gid, g));
 	CHECK(g->resync.place.index >= acknowledged);
@@ -758,8 +729,9 @@ applied_late(struct rig *r)
 	gid.placement = nr_table(&nr, "t")->placement;
 	g = given_log(nr.node, gid, leader_log, 0);
 	st_group_hold(g);
-	st_resync_given(g, &(struct st_place){g->last_ballot, g->last});
-	MUST(g->applied < g->committed);
+	st_group_learn_commit(
+	    g, &(struct raft_position){g->raft->last_term, g->raft->last});
+	MUST(g->raft->applied < g->raft->committed);
 	st_background(nr.node, "release", release_fiber, g);
 	nr_node_stop(&nr);
 	CHECK(!g->applying);
@@ -856,8 +828,6 @@ CU_MAIN("follow",
     {"a_voter_postpones_its_own_campaign", a_voter_postpones_its_own_campaign},
     {"a_bound_replica_redirects_until_it_sees_a_later_term",
 	a_bound_replica_redirects_until_it_sees_a_later_term},
-    {"the_last_promise_is_kept_after_any_number_of_leaders",
-	the_last_promise_is_kept_after_any_number_of_leaders},
     {"a_replica_under_repair_takes_a_term_to_release_it",
 	a_replica_under_repair_takes_a_term_to_release_it},
     {"a_frame_waits_for_the_catalog_once", a_frame_waits_for_the_catalog_once},

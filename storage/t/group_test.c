@@ -5,37 +5,6 @@
 #include "storage/raft/apply.h"
 #include "storage/runtime/life.h"
 
-/* Counted the slow way: how many reached it? */
-static void
-the_majority_index_is_what_most_have(void)
-{
-	for (int code = 0; code < 4 * 4 * 4 * 4 * 4; code++)
-		for (size_t n = 1; n <= 5; n++) {
-			uint64_t match[5], want = 0;
-			int c = code;
-
-			for (size_t i = 0; i < n; i++, c /= 4)
-				match[i] = (uint64_t)(c % 4);
-			for (uint64_t v = 0; v < 4; v++) {
-				size_t have = 0;
-
-				for (size_t i = 0; i < n; i++)
-					have += match[i] >= v;
-				if (have * 2 > n)
-					want = v;
-			}
-			CHECK(st_majority_index(match, n) == want);
-		}
-}
-
-static void
-only_an_entry_of_the_own_term_commits(void)
-{
-	CHECK(st_commit_index(3, 7, 8) == 3);
-	CHECK(st_commit_index(3, 8, 8) == 8);
-	CHECK(st_commit_index(9, 8, 8) == 9);
-}
-
 static void
 a_group_record_is_what_it_was(void)
 {
@@ -103,10 +72,6 @@ keys_of_a_group_are_what_they_were(void)
 }
 
 CU_MAIN("group",
-    {"the_majority_index_is_what_most_have",
-	the_majority_index_is_what_most_have},
-    {"only_an_entry_of_the_own_term_commits",
-	only_an_entry_of_the_own_term_commits},
     {"a_group_record_is_what_it_was", a_group_record_is_what_it_was},
     {"a_record_of_a_life_is_what_it_was", a_record_of_a_life_is_what_it_was},
     {"keys_of_a_group_are_what_they_were", keys_of_a_group_are_what_they_were})

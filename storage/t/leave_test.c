@@ -204,7 +204,7 @@ third_is_damaged(struct rig *r)
 	(void)r;
 	begin_scene(&x);
 	g = group_at(x.third.node, x.old);
-	AWAIT(g->committed >= group_at(nr.node, x.old)->applied);
+	AWAIT(g->raft->committed >= group_at(nr.node, x.old)->raft->applied);
 	/* It is found out, and applies the entry before its resync has a turn.
 	 */
 	g->resync.damaged = true;
@@ -230,7 +230,9 @@ third_is_down(struct rig *r)
 
 	(void)r;
 	begin_scene(&x);
-	AWAIT(st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0)->n_members == 3);
+	AWAIT(
+	    st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0)->raft->n_members ==
+	    3);
 	stop_second(&x.third);
 	AWAIT(!st_link_alive(nr.node, 3));
 	CHECK(!is_done(&x));

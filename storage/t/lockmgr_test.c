@@ -191,10 +191,10 @@ retry_fiber(void *arg)
 {
 	const struct st_group *g =
 	    st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
-	uint64_t before = g->applied;
+	uint64_t before = g->raft->applied;
 	struct retries *x = arg;
 
-	if (want(1, ++x->sent) == CL_LOCKS_OK && g->applied > before)
+	if (want(1, ++x->sent) == CL_LOCKS_OK && g->raft->applied > before)
 		x->granted++;
 	x->answered++;
 }

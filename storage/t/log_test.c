@@ -172,17 +172,21 @@ urgencies(struct rig *r)
 	    {.round_trip_us = 5000}};
 	struct st_group *g = NEW(r->arena, struct st_group);
 	struct st_progress *p = g->peers;
+	struct raft_status status = {
+	    .members = {0, 11, 12, 13, 14}, .n_members = 5};
 
 	nr_node(&nr);
 	*g = (struct st_group){.node = nr.node,
 	    .state = ST_GROUP_LEADING,
 	    .gid = gids[0],
-	    .members = {nr.node->id.member, 11, 12, 13, 14},
-	    .n_members = 5,
+	    .raft = &status,
 	    .n_peers = 4};
+	status.members[0] = nr.node->id.member;
 	for (uint32_t i = 0; i < 4; i++)
-		p[i] = (struct st_progress){
-		    .group = g, .link = &links[i], .member = 11 + i};
+		p[i] = (struct st_progress){.raft = &status.followers[i],
+		    .group = g,
+		    .link = &links[i],
+		    .member = 11 + i};
 	CHECK(st_pace_urgency(&p[0]) == ST_SEND_SPARE);
 	CHECK(st_pace_urgency(&p[1]) == ST_SEND_NEEDED);
 	CHECK(st_pace_urgency(&p[2]) == ST_SEND_SPARE);
@@ -194,10 +198,10 @@ urgencies(struct rig *r)
 	CHECK(st_pace_urgency(&p[2]) == ST_SEND_NEEDED);
 	CHECK(st_pace_urgency(&p[0]) == ST_SEND_SPARE);
 	/* One that cannot acknowledge makes no other spare. */
-	p[3].resyncing = true;
+	status.followers[3].resyncing = true;
 	CHECK(st_pace_urgency(&p[0]) == ST_SEND_NEEDED);
 	/* Small differences do not count. */
-	p[3].resyncing = false;
+	status.followers[3].resyncing = false;
 	for (uint32_t i = 0; i < 4; i++)
 		links[i] = (struct st_link){.round_trip_us = 500 - 50 * i};
 	for (uint32_t i = 0; i < 4; i++)
@@ -263,7 +267,7 @@ unapplied(struct rig *r)
 	other = st_group_changes(g, t->id + 1);
 	st_group_hold(g);
 	st_pending_unref(st_propose_begin(g, &e));
-	while (g->committed < g->last)
+	while (g->raft->committed < g->raft->last)
 		rig_sleep(r, 1000);
 	CHECK(st_group_changes(g, t->id) != own);
 	CHECK(st_group_changes(g, t->id + 1) == other);
@@ -276,11 +280,11 @@ unapplied(struct rig *r)
 		(void)arena_alloc_raw(p->arena, 4u << 20);
 		st_pending_unref(p);
 	}
-	while (g->committed < g->last)
+	while (g->raft->committed < g->raft->last)
 		rig_sleep(r, 1000);
 	CHECK(st_pace_is_swamped(g));
 	st_group_release(g);
-	while (g->applied < g->last)
+	while (g->raft->applied < g->raft->last)
 		rig_sleep(r, 1000);
 	CHECK(!st_pace_is_swamped(g));
 }
@@ -343,7 +347,7 @@ burst(struct rig *r)
 	nodes[2] = s[1].node;
 	gid.placement = nr_table(&nr, "t")->placement;
 	g = led_by_one_of(nodes, gid);
-	MUST(g->n_members == 3 && st_propose_entry(g, &e));
+	MUST(g->raft->n_members == 3 && st_propose_entry(g, &e));
 	for (uint32_t i = 0; i < BURST; i++)
 		st_pending_unref(st_propose_begin(g, &e));
 	for (uint32_t i = 0; i < 5; i++)
@@ -352,12 +356,13 @@ burst(struct rig *r)
 	for (int i = 0; i < 3; i++) {
 		const struct st_group *x = NULL;
 
-		for (int k = 0; k < 10000 && (!x || x->applied < g->last);
+		for (int k = 0;
+		     k < 10000 && (!x || x->raft->applied < g->raft->last);
 		     k++) {
 			rig_sleep(r, 1000);
 			x = st_group_exactly(nodes[i], gid);
 		}
-		CHECK(x && x->applied == g->last);
+		CHECK(x && x->raft->applied == g->raft->last);
 		engine_run(nodes[i]->engine, ENGINE_LANE_ANY, ENGINE_READ,
 		    count_job, &records);
 		CHECK(records < BURST / 2);

@@ -578,7 +578,7 @@ log_entries(struct node_rig *nr)
 	while (map_next(nr->node->groups, &at, NULL, &v)) {
 		const struct st_group *g = v;
 
-		n += g->last - g->trimmed;
+		n += g->raft->last - g->raft->compacted;
 	}
 	return n;
 }
@@ -620,9 +620,9 @@ housekeeping(struct rig *r)
 	CHECK(st_results_sessions(g->results) == 1);
 	rig_sleep(r, 700000000);
 	CHECK(st_results_sessions(g->results) == 0);
-	last = g->last;
+	last = g->raft->last;
 	rig_sleep(r, 1400000000);
-	CHECK(g->last == last);
+	CHECK(g->raft->last == last);
 	nr_drop_table(nr, t->id);
 	rig_sleep(r, 20000000);
 	CHECK(!nr_counts(nr, t->id, &rows, &bytes));

@@ -30,7 +30,7 @@ add_log(struct rig *r, uint32_t survivor, struct st_gid gid, const char *terms,
 			e = *last;
 		e.index = e.stamp = i;
 		e.ballot =
-		    (struct st_ballot){(uint64_t)(terms[i - 1] - '0'), 1, 1};
+		    (struct raft_term){(uint64_t)(terms[i - 1] - '0'), 1, 1};
 		if (i == applied)
 			record.ballot = e.ballot;
 		st_key_log(&key, gid, i);

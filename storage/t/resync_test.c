@@ -15,7 +15,7 @@
 #include "storage/rows/books.h"
 #include "storage/t/rig.h"
 
-#define AT(i) ((struct st_place){{(i) / 10, 1, 1}, (i)})
+#define AT(i) ((struct raft_position){{(i) / 10, 1, 1}, (i)})
 
 static const struct st_gid gid = {1, 2, 3};
 
@@ -44,7 +44,7 @@ a_pass_is_what_it_was(void)
 	CHECK(out.begun == 5 && out.ballot.incarnation == 8 && out.n == 2 &&
 	      out.ranges[1].index == 9);
 	CHECK(str_eq(st_pass_end(&out), STR("cd")));
-	CHECK(out.given.ballot.round == 10 && out.given.index == 9);
+	CHECK(out.given.term.round == 10 && out.given.index == 9);
 	for (size_t n = 0; n < b.len; n++)
 		CHECK(!st_pass_get(str_of(b.p, n), &out));
 	CHECK(st_pass_get(str_of(golden, sizeof golden), &out) &&
@@ -169,7 +169,7 @@ the_last_entry_of_any_page_is_kept(void)
 	CHECK(st_pass_add(&p, STR("a"), AT(12), 10));
 	CHECK(st_pass_add(&p, STR("b"), AT(25), 10));
 	CHECK(st_pass_add(&p, STR("c"), AT(19), 10));
-	CHECK(p.given.index == 25 && p.given.ballot.round == 2);
+	CHECK(p.given.index == 25 && p.given.term.round == 2);
 }
 
 static void

@@ -97,8 +97,10 @@ begin_scene(struct scene *x)
 	(void)st_catalog_pin(nr.node, nr.r.arena);
 	AWAIT(first_leads(parent));
 	x->leader = group_at(nr.node, parent);
-	AWAIT(group_at(x->second.node, parent)->applied == x->leader->last);
-	AWAIT(group_at(x->third.node, parent)->applied == x->leader->last);
+	AWAIT(group_at(x->second.node, parent)->raft->applied ==
+	      x->leader->raft->last);
+	AWAIT(group_at(x->third.node, parent)->raft->applied ==
+	      x->leader->raft->last);
 	st_group_hold(group_at(x->second.node, parent));
 	st_group_hold(group_at(x->third.node, parent));
 	for (int64_t id = 1; id <= ROWS; id++) {
@@ -314,7 +316,7 @@ catalog_ahead(struct rig *r)
 		  .epoch = child.epoch) == CL_APPLIED);
 	g = group_at(x.third.node, child);
 	AWAIT(st_group_complete(g) &&
-	      g->applied >= group_at(nr.node, child)->applied);
+	      g->raft->applied >= group_at(nr.node, child)->raft->applied);
 	release(&x.third);
 	AWAIT(has_fence(group_at(x.third.node, parent)));
 	CHECK(digest_at(x.third.node, x.table->id) ==
@@ -405,7 +407,7 @@ second_is_damaged(struct rig *r)
 	(void)r;
 	fence(&x);
 	g = group_at(x.second.node, parent);
-	AWAIT(g->committed >= x.leader->applied);
+	AWAIT(g->raft->committed >= x.leader->raft->applied);
 	g->resync.damaged = true;
 	release(&x.second);
 	AWAIT(has_fence(g));

@@ -360,12 +360,12 @@ large(struct rig *r)
 	CHECK(nr.node->lock_memory > 0);
 	CHECK(nr.node->lock_memory < LARGE_ROWS * 1000);
 	g = group_of(t, 1);
-	before = g->applied;
+	before = g->raft->applied;
 	CHECK(commit(&x, 1) == CL_APPLIED);
 	for (int64_t i = 0; i < LARGE_ROWS; i++)
 		CHECK_STR(nr_get(&nr, t, i), v);
 	/* Decide, three steps for 2.4 MB, and what says that all is done. */
-	CHECK(g->applied >= before + 4 && g->applied <= before + 5);
+	CHECK(g->raft->applied >= before + 4 && g->raft->applied <= before + 5);
 	CHECK(nr.node->lock_memory == 0 && g->locks.n_reqs == 0);
 	/* One that is refused for want of memory. */
 	nr.node->conf.lock_memory = 50;
@@ -595,7 +595,7 @@ is_compacted(const struct st_group *g)
 {
 	uint64_t first = stored_of(g).first;
 
-	return !first || first > g->trimmed;
+	return !first || first > g->raft->compacted;
 }
 
 static void
@@ -623,7 +623,7 @@ logged(struct rig *r)
 	g = group_of(t, 1);
 	trim(r);
 	CHECK(stored_of(g).record_bytes == 9);
-	CHECK(g->trimmed == g->applied && !is_compacted(g));
+	CHECK(g->raft->compacted == g->raft->applied && !is_compacted(g));
 	CHECK(commit(&x, 1) == CL_APPLIED);
 	CHECK_STR(nr_get(&nr, t, 1), v);
 	trim(r);

@@ -129,7 +129,7 @@ check_away(struct cl_catalog *before)
 	    .out = &out,
 	    .deadline_us = soon(),
 	    .group = x.leader[HOME],
-	    .ballot = x.leader[HOME]->ballot,
+	    .ballot = x.leader[HOME]->raft->term,
 	    .catalog = cl_catalog_version(catalog()) + 1};
 
 	CHECK(st_prop_tables(&p) == CL_REFUSE_CATALOG);
@@ -462,7 +462,7 @@ lagging(struct rig *r)
 	/* The target's replica has yet to apply an earlier departure. */
 	st_group_hold(x.follower[AWAY]);
 	MUST(st_propose_entry(x.leader[AWAY], &freeze));
-	AWAIT(x.follower[AWAY]->last == x.leader[AWAY]->last);
+	AWAIT(x.follower[AWAY]->raft->last == x.leader[AWAY]->raft->last);
 	st_group_release(x.follower[HOME]);
 	AWAIT(x.follower[HOME]->owned.frozen);
 	CHECK(!st_adopted_check(x.follower[AWAY]));
@@ -637,7 +637,7 @@ skipping(struct rig *r)
 	AWAIT(st_node_catalog_version(x.third.node) >=
 	      cl_catalog_version(catalog()));
 	st_group_release(x.follower[HOME]);
-	AWAIT(x.follower[HOME]->applied == x.leader[HOME]->applied);
+	AWAIT(x.follower[HOME]->raft->applied == x.leader[HOME]->raft->applied);
 	buf_init(&key, r->arena);
 	buf_u8(&key, 'k');
 	buf_be32(&key, x.table->id);
@@ -678,7 +678,7 @@ stamp_after(uint64_t index)
 
 	x.follower[HOME]->stop_at = index;
 	st_group_committed(x.follower[HOME]);
-	AWAIT(x.follower[HOME]->applied == index);
+	AWAIT(x.follower[HOME]->raft->applied == index);
 	engine_run(x.third.node->engine, ENGINE_LANE_ANY, ENGINE_READ,
 	    read_row_job, &row);
 	return row.head.stamp;
@@ -713,9 +713,9 @@ overtaking(struct rig *r)
 	uint64_t first;
 
 	begin_scene();
-	x.follower[HOME]->stop_at = x.leader[HOME]->last;
+	x.follower[HOME]->stop_at = x.leader[HOME]->raft->last;
 	stamp = propose(proposal(HOME, MOVES), 0).stamp;
-	first = x.leader[HOME]->last;
+	first = x.leader[HOME]->raft->last;
 	CHECK(propose(proposal(HOME, MOVES), 0).outcome == CL_APPLIED);
 	x.follower[AWAY]->resync.deaf = true;
 	adopt.version = freeze_by_hand(HOME);
@@ -734,7 +734,7 @@ overtaking(struct rig *r)
 	stamp = propose(proposal(AWAY, MOVES), 0).stamp;
 	AWAIT(st_group_complete(x.follower[AWAY]) &&
 	      x.follower[AWAY]->applied_stamp >= stamp);
-	CHECK(stamp_after(x.leader[HOME]->last) == stamp);
+	CHECK(stamp_after(x.leader[HOME]->raft->last) == stamp);
 	x.follower[HOME]->stop_at = 0;
 	end_scene();
 }

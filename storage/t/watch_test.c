@@ -131,7 +131,7 @@ in_flight_body(struct rig *r)
 		fiber_spawn(w, "child", FIBER_STACK_NODE, rely, nr);
 	fiber_sleep(w, world_mono_us(w) + SECOND / 2);
 	/* Children of one parent do not wait for each other's flush. */
-	CHECK(g->last == g->applied + 3);
+	CHECK(g->raft->last == g->raft->applied + 3);
 	CHECK(watch(nr).reason == CL_REFUSE_BUSY);
 	slow = false;
 	fiber_sleep(w, world_mono_us(w) + 5ull * SECOND);

@@ -127,7 +127,7 @@ st_announce_finish(struct st_prop *p)
 			report_leases(p, st_table_of_key(c->key));
 		if (!await_parts(p, c->key, upto)) {
 			p->out->outcome = CL_UNKNOWN;
-			p->out->leader = p->group->leader;
+			p->out->leader = p->group->raft->leader;
 			return;
 		}
 	}

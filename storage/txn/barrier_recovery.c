@@ -162,7 +162,7 @@ st_barriers_recover(struct st_node *n)
 	a = arena_new(n->arena, "barrier recovery");
 	r = NEW(a, struct recovery);
 	*r = (struct recovery){
-	    .node = n, .arena = a, .leader = g ? g->leader : 0};
+	    .node = n, .arena = a, .leader = g ? g->raft->leader : 0};
 	in = fetch(r, a);
 	if (!in || !in->n_locks) {
 		arena_free(a);

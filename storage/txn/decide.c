@@ -40,7 +40,7 @@ decision_of(const struct st_group *g, const struct st_txn *txn)
 
 /* Somebody else's is appended: until it is applied. */
 static bool
-wait_decided(struct st_group *g, const struct st_ballot *b, uint64_t index)
+wait_decided(struct st_group *g, const struct raft_term *b, uint64_t index)
 {
 	while (st_group_leads(g, b) && !st_txns_is_applied(g->txns, index))
 		cond_wait_hard(&g->changed);
@@ -50,7 +50,7 @@ wait_decided(struct st_group *g, const struct st_ballot *b, uint64_t index)
 /* As st_decide_abort. A gateway's commit record can arrive during the wait for
  * a timestamp; with `spares_record` it then returns true without a decision. */
 static bool
-log_abort(struct st_group *g, const struct st_ballot *b,
+log_abort(struct st_group *g, const struct raft_term *b,
     const struct st_txn *txn, cl_stamp deadline, bool spares_record)
 {
 	struct st_entry e = {.kind = ST_ENTRY_DECIDE,
@@ -76,7 +76,7 @@ log_abort(struct st_group *g, const struct st_ballot *b,
 }
 
 bool
-st_decide_abort(struct st_group *g, const struct st_ballot *b,
+st_decide_abort(struct st_group *g, const struct raft_term *b,
     const struct st_txn *txn, cl_stamp deadline)
 {
 	return log_abort(g, b, txn, deadline, false);
@@ -88,7 +88,7 @@ st_decide_abort(struct st_group *g, const struct st_ballot *b,
 static bool
 may_commit(const struct st_group *g, const struct cl_outcome_get *m)
 {
-	struct st_ballot begun = {m->round, m->member, m->incarnation};
+	struct raft_term begun = {m->round, m->member, m->incarnation};
 	struct st_txn txn = ST_MSG_TXN(m);
 	const struct st_tx *x = g->txns && !mutate("extension_ignored")
 				    ? st_txns_find(g->txns, &txn)
@@ -97,7 +97,7 @@ may_commit(const struct st_group *g, const struct cl_outcome_get *m)
 	/* Its commit record is waiting for locks. */
 	if (txn.member & CL_TXN_OF_GATEWAY)
 		return st_operation_drives(g, &txn);
-	return st_ballot_cmp(&begun, &g->ballot) == 0 &&
+	return raft_term_cmp(&begun, &g->raft->term) == 0 &&
 	       st_now(g->node) <= st_txns_deadline(x, m->deadline);
 }
 
@@ -119,7 +119,7 @@ static void
 answer(struct st_group *g, const struct cl_outcome_get *m, uint64_t until,
     struct cl_told *out)
 {
-	struct st_ballot ballot = g->ballot;
+	struct raft_term ballot = g->raft->term;
 	struct st_txn txn = ST_MSG_TXN(m);
 	struct st_part *record = st_txns_commit_record(g->txns, &txn);
 
@@ -208,7 +208,8 @@ step_bytes(const struct st_group *g, const struct st_tx *x, bool commit)
 
 	if (!commit)
 		return (size_t)conf->resolve_bytes * ABORT_STEP_FACTOR;
-	if (x->newest == g->last && conf->cache_bytes / CACHE_PER_STEP >= lone)
+	if (x->newest == g->raft->last &&
+	    conf->cache_bytes / CACHE_PER_STEP >= lone)
 		return lone;
 	return fits < conf->resolve_bytes ? fits : conf->resolve_bytes;
 }
@@ -268,7 +269,7 @@ tell_readers(struct st_group *g, const struct cl_resolve *m)
 static bool
 resolve(struct st_group *g, const struct cl_resolve *m, uint64_t until)
 {
-	struct st_ballot ballot = g->ballot;
+	struct raft_term ballot = g->raft->term;
 	struct st_txn txn = ST_MSG_TXN(m);
 
 	ASSERT(m->outcome != CL_UNDECIDED);
@@ -282,7 +283,7 @@ resolve(struct st_group *g, const struct cl_resolve *m, uint64_t until)
 
 		if (!next_resolve(g, m, x, &e))
 			return st_propose_applied(g, &ballot, x->newest, until);
-		if (x && x->newest > g->applied) {
+		if (x && x->newest > g->raft->applied) {
 			if (!st_propose_applied(g, &ballot, x->newest, until))
 				return false;
 			continue;
@@ -312,7 +313,7 @@ static bool
 inquire(struct st_group *g, const struct cl_resolve *m, uint64_t until,
     uint64_t *prepared)
 {
-	struct st_ballot ballot = g->ballot;
+	struct raft_term ballot = g->raft->term;
 	struct st_entry veto = {.kind = ST_ENTRY_RESOLVE,
 	    .txn = ST_MSG_TXN(m),
 	    .outcome = CL_UNDECIDED,

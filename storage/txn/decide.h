@@ -18,7 +18,7 @@ void st_resolve_serve(struct st_node *n, const struct cl_resolve *m,
 /* In a fiber, at the leader, of one that nobody commits any more: appends
  * Decide{abort}, unless there is a decision, and waits until that is applied.
  * False: the group was lost first. */
-bool st_decide_abort(struct st_group *g, const struct st_ballot *b,
+bool st_decide_abort(struct st_group *g, const struct raft_term *b,
     const struct st_txn *txn, cl_stamp deadline);
 
 #endif

@@ -278,7 +278,7 @@ give_back(struct st_node *n, struct reservation *held)
 	if (!try_lock(&d, &want))
 		return false;
 	drop(d.all, held);
-	d.p.ballot = d.p.group->ballot;
+	d.p.ballot = d.p.group->raft->term;
 	d.p.arena = arena_new(n->arena, "sequence");
 	describe(&d, r.gid, true);
 	write_back(&d, &r);

@@ -54,8 +54,9 @@ static bool
 raise_anchor(struct st_serving *on, struct st_group *g, cl_stamp committed)
 {
 	if (committed > g->applied_stamp + CL_READ_BOUND ||
-	    (g->applied < g->last &&
-		st_group_pending(g, g->applied + 1)->entry.stamp <= committed))
+	    (g->raft->applied < g->raft->last &&
+		st_group_pending(g, g->raft->applied + 1)->entry.stamp <=
+		    committed))
 		return false;
 	if (committed > g->applied_stamp &&
 	    (g->node->clock.wrong || !st_clock_serve(g->node, committed)))

@@ -25,7 +25,7 @@ struct row {
 struct st_lock_log {
 	struct st_node *node;
 	struct st_lock_log_owner owner;
-	struct st_ballot term;
+	struct raft_term term;
 	uint64_t resets;
 	bool loaded;
 	/* A fiber is reading or writing rows. With one write at a time, two
@@ -193,7 +193,7 @@ st_lock_log_new(struct st_node *n, struct st_lock_log_owner owner)
 }
 
 void
-st_lock_log_reset(struct st_lock_log *l, struct st_ballot term)
+st_lock_log_reset(struct st_lock_log *l, struct raft_term term)
 {
 	for (uint32_t i = 0; l->loaded && i < BUCKETS; i++)
 		LIST_FOREACH_SAFE(at, &l->buckets[i])

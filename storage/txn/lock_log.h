@@ -47,7 +47,7 @@ struct st_lock_log;
 struct st_lock_log *st_lock_log_new(
     struct st_node *n, struct st_lock_log_owner owner);
 /* Forgets the previous term. `term` is zero if this node is not the leader. */
-void st_lock_log_reset(struct st_lock_log *l, struct st_ballot term);
+void st_lock_log_reset(struct st_lock_log *l, struct raft_term term);
 /* In a fiber: restores the records, once in each term. Returns false if the
  * term has ended. */
 bool st_lock_log_load(struct st_lock_log *l);

@@ -144,9 +144,9 @@ arriving_at(const struct cl_catalog *c, uint32_t placement, uint16_t to)
  * have committed no entry, and have granted nothing. They have only passed the
  * same locks on (regress/model/inherit.pml). */
 static bool
-has_locks_of(const struct st_tenure *t, const struct st_ballot *term)
+has_locks_of(const struct st_tenure *t, const struct raft_term *term)
 {
-	int order = st_ballot_cmp(&t->term, term);
+	int order = raft_term_cmp(&t->term, term);
 
 	return t->generation &&
 	       (order == 0 || (order > 0 && !mutate("later_term_ignored")));
@@ -158,7 +158,7 @@ list_requested(
     struct st_node *n, const struct cl_row_locks_get *m, struct st_copies *out)
 {
 	struct st_gid gid = {m->placement, m->slot, m->epoch};
-	struct st_ballot term = {m->round, m->member, m->incarnation};
+	struct raft_term term = {m->round, m->member, m->incarnation};
 	struct st_group *g = st_group_exactly(n, gid);
 	struct st_tenure *t = st_tenure_get(n, gid);
 
@@ -176,7 +176,7 @@ list_requested(
 		return false;
 	/* The list must be final. A stopping node grants nothing anyway. */
 	if (g && st_group_is_leader(g) && n->state == ST_NODE_SERVING &&
-	    st_ballot_cmp(&g->ballot, &term) == 0)
+	    raft_term_cmp(&g->raft->term, &term) == 0)
 		st_group_step_down(g);
 	st_copies_of_rows(out, t, NULL);
 	st_copies_of_rivals(out, t);
@@ -401,7 +401,7 @@ fetch_from(struct fetch *f, uint32_t member, struct cl_row_locks_get m,
 }
 
 static struct cl_row_locks_get
-request_for(struct st_gid gid, struct st_ballot term)
+request_for(struct st_gid gid, struct raft_term term)
 {
 	return (struct cl_row_locks_get){.placement = gid.placement,
 	    .slot = gid.slot,
@@ -413,7 +413,7 @@ request_for(struct st_gid gid, struct st_ballot term)
 
 /* Makes the fetched locks of that term the group's only valid ones. */
 static void
-replace_locks(struct fetch *f, struct st_tenure *t, struct st_ballot term)
+replace_locks(struct fetch *f, struct st_tenure *t, struct raft_term term)
 {
 	t->generation++;
 	t->term = term;
@@ -436,7 +436,7 @@ fetch_if_alive(
 /* The other replicas have the locks if their leader has stopped. In a new
  * group, one of them has led the old group. */
 static bool
-fetch_term(struct fetch *f, const struct st_group *g, struct st_ballot term)
+fetch_term(struct fetch *f, const struct st_group *g, struct raft_term term)
 {
 	struct cl_row_locks_get m = request_for(g->gid, term);
 	bool planned = term.member && term.member == g->handed_by.member &&
@@ -445,9 +445,9 @@ fetch_term(struct fetch *f, const struct st_group *g, struct st_ballot term)
 	if (planned ? fetch_from(f, term.member, m, PLANNED_US)
 		    : fetch_if_alive(f, term.member, &m))
 		return true;
-	for (uint32_t i = 0; i < g->n_members; i++)
-		if (g->members[i] != term.member &&
-		    fetch_if_alive(f, g->members[i], &m))
+	for (uint32_t i = 0; i < g->raft->n_members; i++)
+		if (g->raft->members[i] != term.member &&
+		    fetch_if_alive(f, g->raft->members[i], &m))
 			return true;
 	return false;
 }
@@ -455,7 +455,7 @@ fetch_term(struct fetch *f, const struct st_group *g, struct st_ballot term)
 bool
 st_lock_transfer_inherit(struct st_group *g)
 {
-	struct st_ballot term = g->ballot, last = g->last_ballot;
+	struct raft_term term = g->raft->term, last = g->raft->last_term;
 	struct st_tenure *t = st_tenure_of(g);
 
 	if (g->gid.placement == CL_PLACEMENT_CATALOG)
@@ -464,11 +464,11 @@ st_lock_transfer_inherit(struct st_group *g)
 		struct fetch *f = fetch_begin(g->node);
 		uint64_t token = last.member ? st_tenure_token(g) : 0;
 
-		if (!g->last || !st_locks_travel(g->node) ||
+		if (!g->raft->last || !st_locks_travel(g->node) ||
 		    !fetch_term(f, g, last))
 			f->copies.lost = token;
 		if (g->state != ST_GROUP_ELECTED ||
-		    st_ballot_cmp(&g->ballot, &term) != 0 ||
+		    raft_term_cmp(&g->raft->term, &term) != 0 ||
 		    g->node->state > ST_NODE_SERVING) {
 			fetch_end(f, NULL);
 			return false;
@@ -476,7 +476,7 @@ st_lock_transfer_inherit(struct st_group *g)
 		replace_locks(f, t, last);
 	}
 	t->term = term;
-	t->is_first = !g->last;
+	t->is_first = !g->raft->last;
 	t->revoked_at = 0;
 	t->unguarded = g->txns && !list_empty(st_txns_parts(g->txns));
 	return g->node->state <= ST_NODE_SERVING;
@@ -486,7 +486,7 @@ st_lock_transfer_inherit(struct st_group *g)
 
 static bool
 may_adopt(
-    const struct st_group *g, const struct st_ballot *term, uint32_t number)
+    const struct st_group *g, const struct raft_term *term, uint32_t number)
 {
 	const struct cl_catalog *c = g->node->catalog.snap;
 	const struct cl_placement *p =
@@ -494,7 +494,7 @@ may_adopt(
 
 	return st_group_leads(g, term) && g->node->state == ST_NODE_SERVING &&
 	       p && cl_adoption_is_open(c, p, number) &&
-	       st_adopted_number(g, g->last) < number;
+	       st_adopted_number(g, g->raft->last) < number;
 }
 
 /* The local replica of the source has applied the fence. So the leader that it
@@ -503,7 +503,7 @@ static bool
 fetch_source(
     struct fetch *f, struct st_gid source, struct st_gid to, uint64_t until_us)
 {
-	struct cl_row_locks_get m = request_for(source, (struct st_ballot){0});
+	struct cl_row_locks_get m = request_for(source, (struct raft_term){0});
 	struct st_node *n = f->node;
 	struct st_refusal who;
 
@@ -528,7 +528,7 @@ st_lock_transfer_adopt(struct st_group *g, uint32_t number, bool may_lose)
 	uint64_t until = world_mono_us(n->world) + PLANNED_US;
 	struct st_tenure *t = st_tenure_of(g);
 	struct fetch *f = fetch_begin(n);
-	struct st_ballot term = g->ballot;
+	struct raft_term term = g->raft->term;
 	struct st_gid *sources;
 	struct arriving keys;
 	uint32_t count = st_adopted_sources(g, f->copies.arena, &sources);
@@ -573,7 +573,7 @@ st_lock_transfer_bequeath(
 		return;
 	f = fetch_begin(from->node);
 	st_copies_of_rows(&f->copies, st_tenure_of(from), &keys.filter);
-	replace_locks(f, t, (struct st_ballot){0});
+	replace_locks(f, t, (struct raft_term){0});
 }
 
 /* ---- a node that stops ---- */
@@ -583,7 +583,7 @@ st_row_locks_offer_serve(struct st_request *r, void *msg)
 {
 	const struct cl_row_locks_offer *m = msg;
 	struct st_gid gid = {m->placement, m->slot, m->epoch};
-	struct st_ballot term = {m->round, m->member, m->incarnation};
+	struct raft_term term = {m->round, m->member, m->incarnation};
 	uint32_t sender = st_request_member(r);
 	struct st_tenure *t;
 	struct fetch *f;
@@ -592,11 +592,11 @@ st_row_locks_offer_serve(struct st_request *r, void *msg)
 	t = st_tenure_get(r->node, gid);
 	f = fetch_begin(r->node);
 	if (fetch_from(f, sender, request_for(gid, term), PLANNED_US) &&
-	    (!t->generation || st_ballot_cmp(&t->term, &term) < 0)) {
+	    (!t->generation || raft_term_cmp(&t->term, &term) < 0)) {
 		struct st_group *g = st_group_exactly(r->node, gid);
 
 		if (g && st_group_is_leader(g) &&
-		    st_ballot_cmp(&g->ballot, &term) < 0)
+		    raft_term_cmp(&g->raft->term, &term) < 0)
 			st_group_step_down(g);
 		replace_locks(f, t, term);
 	} else {
@@ -642,7 +642,7 @@ is_worth_offering(const struct st_tenure *t, const struct st_group *g)
 	struct st_copies c = {0};
 
 	if (!t->generation ||
-	    (g && st_ballot_cmp(&g->applied_ballot, &t->term) > 0))
+	    (g && raft_term_cmp(&g->raft->applied_term, &t->term) > 0))
 		return false;
 	c.arena = arena_new(t->node->arena, "departing locks");
 	st_copies_of_rows(&c, t, NULL);
@@ -665,8 +665,9 @@ offer_group(struct offers *all, const struct st_tenure *t)
 		return;
 	map = &p->slots[t->gid.slot < p->n_slots ? t->gid.slot
 						 : cl_next_split_parent(p)];
-	for (uint32_t i = 0; i < (g ? g->n_members : map->n); i++) {
-		struct offer o = {all, g ? g->members[i] : map->members[i],
+	for (uint32_t i = 0; i < (g ? g->raft->n_members : map->n); i++) {
+		struct offer o = {all,
+		    g ? g->raft->members[i] : map->members[i],
 		    {t->gid.placement, t->gid.slot, t->gid.epoch, t->term.round,
 			t->term.member, t->term.incarnation}};
 

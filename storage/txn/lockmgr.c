@@ -54,7 +54,7 @@ struct entry {
 
 struct st_lockmgr {
 	struct st_node *node;
-	struct st_ballot term; /* the state below belongs to it */
+	struct raft_term term; /* the state below belongs to it */
 	uint64_t led_us;
 	struct st_lock_log *log;
 	uint64_t challenge; /* random for each term; 0 before use */
@@ -426,7 +426,7 @@ log_all(struct st_lockmgr *m)
 /* ---- terms ---- */
 
 static void
-begin_term(struct st_lockmgr *m, struct st_ballot term)
+begin_term(struct st_lockmgr *m, struct raft_term term)
 {
 	st_lock_log_reset(m->log, term);
 	expire(m, WORLD_FOREVER);
@@ -448,12 +448,12 @@ refresh(struct st_lockmgr *m)
 {
 	struct st_group *g = st_group_find(m->node, CL_PLACEMENT_CATALOG, 0);
 
-	if (!g || !st_group_leads(g, &g->ballot)) {
-		begin_term(m, (struct st_ballot){0});
+	if (!g || !st_group_leads(g, &g->raft->term)) {
+		begin_term(m, (struct raft_term){0});
 		return NULL;
 	}
-	if (st_ballot_cmp(&g->ballot, &m->term) != 0) {
-		begin_term(m, g->ballot);
+	if (raft_term_cmp(&g->raft->term, &m->term) != 0) {
+		begin_term(m, g->raft->term);
 		m->led_us = g->led_us;
 		m->inherited = mark_of(g) % 2 == 1 && !holders_are_dead(m);
 	}
@@ -467,12 +467,12 @@ static struct st_group *
 take_over(struct st_lockmgr *m)
 {
 	struct st_group *g = refresh(m);
-	struct st_ballot term = m->term;
+	struct raft_term term = m->term;
 
 	if (!g || !st_lock_log_load(m->log))
 		return NULL;
 	g = refresh(m);
-	return st_ballot_cmp(&term, &m->term) == 0 ? g : NULL;
+	return raft_term_cmp(&term, &m->term) == 0 ? g : NULL;
 }
 
 /* Returns when the holders of unlogged locks have reported or lost them. */
@@ -545,7 +545,7 @@ struct request {
 	struct st_lockmgr *mgr;
 	const struct cl_objects_lock *msg;
 	const uint8_t *session;
-	struct st_ballot term;
+	struct raft_term term;
 	uint64_t until_us;
 	struct cond wake;
 };
@@ -663,7 +663,7 @@ client_again(struct request *r, struct st_group **g)
 	if (c && c->wake == &r->wake)
 		c->wake = NULL;
 	return *g && c && c->sequence == r->msg->sequence &&
-		       st_ballot_cmp(&r->term, &r->mgr->term) == 0
+		       raft_term_cmp(&r->term, &r->mgr->term) == 0
 		   ? c
 		   : NULL;
 }

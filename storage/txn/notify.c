@@ -69,7 +69,7 @@ await_resolved(
 
 		if (!x)
 			return false;
-		if ((x->resolved && x->newest <= g->applied &&
+		if ((x->resolved && x->newest <= g->raft->applied &&
 			list_empty(&x->parts)) ||
 		    mutate("rider_confirmed_unlogged"))
 			return true;

@@ -279,7 +279,7 @@ look(struct st_operation *o, cl_stamp *stamp)
 		!st_group_leads(o->p.group, &o->p.ballot));
 	if (mutate("decide_any_ballot") &&
 	    o->p.group->state == ST_GROUP_LEADING)
-		o->p.ballot = o->p.group->ballot;
+		o->p.ballot = o->p.group->raft->term;
 	why = st_prop_now(&o->p);
 	if (why)
 		return why;

@@ -17,7 +17,7 @@
 struct ending {
 	struct arena *arena;
 	struct st_group *group;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	struct st_txn txn;
 	cl_stamp committed;
 	struct cl_attempt attempt;
@@ -89,7 +89,7 @@ ending_new(struct st_group *g, const struct st_txn *txn, cl_stamp committed)
 
 	*x = (struct ending){.arena = a,
 	    .group = g,
-	    .ballot = g->ballot,
+	    .ballot = g->raft->term,
 	    .txn = *txn,
 	    .committed = committed,
 	    .attempt = {CL_ACTOR_COORDINATOR, CL_ATTEMPT_RECORDED}};

@@ -31,7 +31,7 @@ struct task {
 	struct arena *arena;
 	uint32_t refs;
 	struct st_group *group;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	struct cl_precompute m;
 	struct st_precompute_work own;
 	struct cond changed;
@@ -49,11 +49,11 @@ task_new(struct st_group *g, const struct st_txn *txn)
 	t->arena = a;
 	t->refs = 1;
 	t->group = g;
-	t->ballot = g->ballot;
+	t->ballot = g->raft->term;
 	t->m = (struct cl_precompute){.placement = g->gid.placement,
 	    .slot = g->gid.slot,
 	    .epoch = g->gid.epoch,
-	    .applied = g->applied,
+	    .applied = g->raft->applied,
 	    .txn_placement = txn->gid.placement,
 	    .txn_slot = txn->gid.slot,
 	    .txn_epoch = txn->gid.epoch,

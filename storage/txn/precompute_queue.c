@@ -109,7 +109,7 @@ catch_up(struct st_node *n, const struct cl_precompute *m, uint64_t catalog)
 
 		if (!g || !st_group_loaded(g) || n->state != ST_NODE_SERVING)
 			return false;
-		if (g->applied >= m->applied)
+		if (g->raft->applied >= m->applied)
 			return true;
 	} while (world_mono_us(n->world) < until_us &&
 		 fiber_sleep(n->world,

@@ -56,8 +56,8 @@ st_prop_refuse(struct st_prop *p, enum cl_refusal why)
 	if (why == CL_REFUSE_MEMORY)
 		p->out->failed = p->unindexable;
 	if (p->group && !p->out->leader &&
-	    p->group->leader != p->node->id.member)
-		p->out->leader = p->group->leader;
+	    p->group->raft->leader != p->node->id.member)
+		p->out->leader = p->group->raft->leader;
 	metric_inc(M_NODE_REFUSED);
 }
 
@@ -66,7 +66,7 @@ st_prop_unknown(struct st_prop *p)
 {
 	CL_ATTEMPT_MOVE(&p->attempt, CL_ATTEMPT_UNKNOWN);
 	p->out->outcome = CL_UNKNOWN;
-	p->out->leader = p->group->leader;
+	p->out->leader = p->group->raft->leader;
 	p->out->n_rows = 0;
 	metric_inc(M_NODE_UNKNOWN);
 }
@@ -1029,7 +1029,7 @@ st_prop_find_group(struct st_prop *p, uint64_t catalog)
 	 */
 	if (!p->catalog)
 		p->catalog = cl_catalog_version(p->node->catalog.snap);
-	p->ballot = p->group->ballot;
+	p->ballot = p->group->raft->term;
 	return true;
 }
 
@@ -1087,13 +1087,13 @@ st_propose_own(struct st_node *n, struct arena *a, struct cl_propose *m)
 }
 
 bool
-st_propose_applied(struct st_group *g, const struct st_ballot *b,
+st_propose_applied(struct st_group *g, const struct raft_term *b,
     uint64_t index, uint64_t until_us)
 {
-	while (st_group_leads(g, b) && g->applied < index)
+	while (st_group_leads(g, b) && g->raft->applied < index)
 		if (cond_wait(&g->changed, until_us) != WAKE_EVENT)
 			break;
-	return st_group_leads(g, b) && g->applied >= index;
+	return st_group_leads(g, b) && g->raft->applied >= index;
 }
 
 bool
@@ -1113,7 +1113,7 @@ st_propose_stamp(struct st_group *g, cl_stamp floor, cl_stamp *stamp)
 struct st_pending *
 st_propose_begin(struct st_group *g, const struct st_entry *entry)
 {
-	struct st_ballot ballot = g->ballot;
+	struct raft_term ballot = g->raft->term;
 	struct st_entry e = *entry;
 
 	/* A table may be closed during the wait for a timestamp. */

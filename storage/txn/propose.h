@@ -34,7 +34,7 @@ struct st_pending *st_propose_begin(
 bool st_propose_stamp(struct st_group *g, cl_stamp floor, cl_stamp *stamp);
 /* Waits until the entry is applied. Returns false at the deadline, or when the
  * term has ended. */
-bool st_propose_applied(struct st_group *g, const struct st_ballot *b,
+bool st_propose_applied(struct st_group *g, const struct raft_term *b,
     uint64_t index, uint64_t until_us);
 
 #endif

@@ -17,7 +17,7 @@ struct st_prop {
 	uint64_t deadline_us;
 	uint64_t catalog; /* the version by which it was routed or admitted */
 	struct st_group *group;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	cl_stamp age;            /* of its transaction; 0: in none */
 	struct st_txn txn;       /* it, when it may have more parts here */
 	struct st_row_pass rows; /* past the row locks of sessions */

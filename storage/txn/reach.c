@@ -49,7 +49,7 @@ known_leader(const struct reach *r)
 	const struct st_group *g =
 	    st_group_find(r->node, r->gid.placement, r->gid.slot);
 
-	return g && st_group_loaded(g) ? g->leader : 0;
+	return g && st_group_loaded(g) ? g->raft->leader : 0;
 }
 
 /* Whom to ask now; 0: all were asked in this round. */

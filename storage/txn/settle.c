@@ -557,7 +557,7 @@ sweep_old(struct st_group *g)
 	struct st_entry e = {.kind = ST_ENTRY_EMPTY};
 	cl_stamp next = st_txns_next_forget(g->txns);
 
-	if (next && next < st_now(g->node) && g->applied == g->last)
+	if (next && next < st_now(g->node) && g->raft->applied == g->raft->last)
 		(void)st_propose_entry(g, &e);
 }
 

@@ -48,7 +48,7 @@ st_txn_open_serve(struct st_node *n, struct arena *a,
 	struct st_gid gid = {m->placement, m->slot, m->epoch};
 	uint64_t until = world_mono_us(n->world) + WAIT_US;
 	struct st_refusal why;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	struct st_group *g;
 	struct st_txn txn;
 
@@ -61,7 +61,7 @@ st_txn_open_serve(struct st_node *n, struct arena *a,
 		out->leader = why.leader;
 		return NULL;
 	}
-	ballot = g->ballot;
+	ballot = g->raft->term;
 	out->reason = (uint8_t)st_txn_new(g, m->deadline, &txn, &out->deadline);
 	if (!out->reason && !st_group_leads(g, &ballot))
 		out->reason = CL_REFUSE_LEADER;
@@ -80,7 +80,7 @@ st_txn_open_serve(struct st_node *n, struct arena *a,
  * it any more. NULL: the group was lost first, or time has passed: ask again.
  */
 static const struct st_decision *
-decided(struct st_group *g, const struct st_ballot *b, const struct st_txn *txn,
+decided(struct st_group *g, const struct raft_term *b, const struct st_txn *txn,
     cl_stamp deadline, const struct st_gid *gids, uint32_t n)
 {
 	const struct st_decision *d = NULL;
@@ -99,7 +99,7 @@ decided(struct st_group *g, const struct st_ballot *b, const struct st_txn *txn,
 struct ending {
 	struct st_operation o;
 	struct cl_propose as; /* its ids, as those of a proposal */
-	struct st_ballot begun;
+	struct raft_term begun;
 };
 
 /* Only in the ballot in which it was opened. A later epoch of a participant may
@@ -111,7 +111,7 @@ may_commit(const struct ending *x)
 		if (!st_gid_eq(x->o.participants[i],
 			st_epoch_current(x->o.p.node, x->o.participants[i])))
 			return false;
-	return st_ballot_cmp(&x->begun, &x->o.p.ballot) == 0 ||
+	return raft_term_cmp(&x->begun, &x->o.p.ballot) == 0 ||
 	       mutate("staged_any_ballot");
 }
 
@@ -162,7 +162,7 @@ take_message(struct ending *x, struct arena *a, const struct cl_txn_commit *m)
 	    .answered = m->answered,
 	    .after = m->committed};
 	x->o.committed = m->committed;
-	x->begun = (struct st_ballot){m->round, m->member, m->incarnation};
+	x->begun = (struct raft_term){m->round, m->member, m->incarnation};
 	x->o.txn = ST_MSG_TXN(m);
 	x->o.deadline = m->txn_deadline;
 	x->o.participants = gids_of(a, m->groups, m->n_groups);
@@ -205,7 +205,7 @@ st_txn_abort_serve(struct st_node *n, struct arena *a,
 	struct st_txn txn = ST_MSG_TXN(m);
 	const struct st_decision *d;
 	struct st_refusal why;
-	struct st_ballot ballot;
+	struct raft_term ballot;
 	struct st_group *g;
 
 	memset(out, 0, sizeof *out);
@@ -217,7 +217,7 @@ st_txn_abort_serve(struct st_node *n, struct arena *a,
 		out->leader = why.leader;
 		return NULL;
 	}
-	ballot = g->ballot;
+	ballot = g->raft->term;
 	d = decided(g, &ballot, &txn, m->txn_deadline,
 	    gids_of(a, m->groups, m->n_groups), m->n_groups);
 	if (d)

@@ -47,8 +47,8 @@ uint64_t
 st_tenure_token(const struct st_group *g)
 {
 	const uint64_t fields[] = {g->gid.placement, g->gid.slot, g->gid.epoch,
-	    g->last_ballot.round, g->last_ballot.member,
-	    g->last_ballot.incarnation, st_adopted_number(g, g->last),
+	    g->raft->last_term.round, g->raft->last_term.member,
+	    g->raft->last_term.incarnation, st_adopted_number(g, g->raft->last),
 	    st_group_schema(g, CL_MARK_REVOCATIONS)};
 
 	return (XXH3_64bits(fields, sizeof fields) | UINT64_C(1) << 63) &
@@ -186,7 +186,7 @@ log_revocation(struct st_group *g, uint64_t deadline_us)
 	struct st_entry e = {
 	    .kind = ST_ENTRY_SCHEMA, .table = CL_MARK_REVOCATIONS};
 	struct st_tenure *t = st_tenure_of(g);
-	struct st_ballot term = g->ballot;
+	struct raft_term term = g->raft->term;
 
 	while (t->revoked && g->gid.placement != CL_PLACEMENT_CATALOG &&
 	       st_locks_travel(g->node)) {
@@ -200,10 +200,10 @@ log_revocation(struct st_group *g, uint64_t deadline_us)
 		e.version = st_mark_next(st_group_schema(g, e.table));
 		st_pending_unref(st_group_append(g, &e));
 		t->revoked = false;
-		t->revoked_at = g->last;
+		t->revoked_at = g->raft->last;
 		t->unguarded = true;
 	}
-	return g->applied >= t->revoked_at ||
+	return g->raft->applied >= t->revoked_at ||
 	       st_propose_applied(g, &term, t->revoked_at, deadline_us);
 }
 

@@ -17,7 +17,7 @@ struct st_tenure {
 	/* Of the valid grants. It rises when another set of locks replaces
 	 * them; 0: the node has had none. */
 	uint32_t generation;
-	struct st_ballot term; /* whose locks those are */
+	struct raft_term term; /* whose locks those are */
 	bool is_first; /* the log was empty, so no earlier leader had locks */
 	bool revoked;  /* a lock was revoked, and the log has yet to say so */
 	uint64_t revoked_at; /* the index of the last such entry in this term */

@@ -181,9 +181,9 @@ unapplied_are_harmless(struct check *c, const struct st_group *g)
 	if (mutate("unapplied_writes_ignored"))
 		return true;
 	/* Such an entry may bring or take rows that no write names. */
-	if (g->moved_at > g->applied)
+	if (g->moved_at > g->raft->applied)
 		return false;
-	for (uint64_t i = g->applied + 1; i <= g->last; i++)
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++)
 		if (!is_harmless_entry(c, &st_group_pending(g, i)->entry))
 			return false;
 	return true;
@@ -266,13 +266,13 @@ st_unchanged_holds(struct st_prop *p)
 		return true;
 	if (!st_group_leads(p->group, &p->ballot))
 		return false;
-	if (r->valid_at == p->group->last)
+	if (r->valid_at == p->group->raft->last)
 		return true;
 	if (!evaluate(p)) {
 		metric_inc(M_NODE_READ_SETS_FAILED);
 		return false;
 	}
 	metric_add(M_NODE_READ_SETS, !r->valid_at);
-	r->valid_at = p->group->last;
+	r->valid_at = p->group->raft->last;
 	return true;
 }

@@ -49,10 +49,10 @@ mark_of(const struct st_watches *w, struct str key)
 static uint64_t
 token_of(const struct st_group *g, uint64_t serial)
 {
-	bool adopted =
-	    g->adopted_at > g->term_start && !mutate("watch_across_adoption");
+	bool adopted = g->adopted_at > g->raft->term_start &&
+		       !mutate("watch_across_adoption");
 
-	return (adopted ? g->adopted_at : g->term_start) << 32 |
+	return (adopted ? g->adopted_at : g->raft->term_start) << 32 |
 	       (uint32_t)serial;
 }
 

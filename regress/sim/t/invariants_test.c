@@ -36,10 +36,10 @@ rig_free(struct rig *r)
 	arena_free(r->arena);
 }
 
-static struct st_ballot
+static struct raft_term
 ballot(uint64_t round, uint32_t member)
 {
-	return (struct st_ballot){round, member, 1};
+	return (struct raft_term){round, member, 1};
 }
 
 static void

@@ -12,7 +12,7 @@ from runs import SIM, TOP
 LIST = SIM / "mutants"
 # The check makes at most this many runs for a mutant.
 RUNS = 5
-CODE = "base cluster expr gateway regress/sim skaidb sql storage wire".split()
+CODE = "base raft cluster expr gateway regress/sim skaidb sql storage wire".split()
 
 
 def varied(seed: str, steps: int) -> str:
@@ -54,10 +54,10 @@ def write_seeds(mutant: Mutant) -> None:
     temporary.replace(LIST)
 
 
-def names_in_code(macro: str) -> set[str]:
+def names_in_code(macro: str, folders: list[str] = CODE) -> set[str]:
     found = subprocess.check_output(
         ["grep", "-rhoPz", "--include=*.[ch]", "--include=*.inc", "--exclude-dir=t",
-         rf'\b{macro}\(\s*"\K\w+', *CODE], cwd=TOP, text=True)
+         rf'\b{macro}\(\s*"\K\w+', *folders], cwd=TOP, text=True)
     return set(found.split("\0")) - {""}
 
 
@@ -81,12 +81,18 @@ def exists(catcher: str, scenario_code: str) -> bool:
 
 def faults() -> Iterator[str]:
     mutants, in_code = read_mutants(), names_in_code("mutate")
-    lines = collections.Counter(mutant.name for mutant in mutants)
+    # The Raft library's own tests catch all of its mutants, beside any other catcher.
+    alone = {m.name for m in mutants if m.catcher.startswith("unit:raft/")}
+    lines = collections.Counter((m.name, m.catcher.startswith("unit:raft/"))
+                                for m in mutants)
     scenario_code = "".join(path.read_text() for path in SIM.glob("scenario*.c"))
     known = {catcher for catcher in {mutant.catcher for mutant in mutants}
              if exists(catcher, scenario_code)}
-    yield from (f"{name} has no line" for name in sorted(in_code - set(lines)))
-    yield from (f"{name} has {n} lines" for name, n in lines.items() if n > 1)
+    yield from (f"{name} has no line"
+                for name in sorted(in_code - {m.name for m in mutants}))
+    yield from (f"{name} has {n} lines" for (name, _), n in lines.items() if n > 1)
+    yield from (f"{name} needs a catcher in raft/t/"
+                for name in sorted(names_in_code("mutate", ["raft"]) - alone))
     for m in mutants:
         if m.name not in in_code:
             yield f"{m.name} is not in the code"

@@ -85,4 +85,87 @@ struct cl_placement {
 	struct str lost; /* the marks of lost rows (loss.h) */
 };
 
+struct arena;
+struct cl_catalog;
+
+/* To these members, which it sorts. */
+void cl_placement_pin(struct cl_placement *p, uint32_t *pins, uint32_t n);
+/* Hands the slots of a placement to members by ring or pins: fills n_slots and
+ * slots, all epoch 1. */
+void cl_placement_assign(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
+/* Lets slots move, or turn, that have other members, or are on their way to
+ * others, than the placement wants by the members and settings of `c`; one
+ * without tables is retired. False: there is none, or they
+ * have to wait: while a table leaves its groups they keep their members, and
+ * one slot lists CL_COPIES_MAX at most, old and new. */
+bool cl_placement_follow(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
+/* Whether some of its groups are moving or splitting. */
+bool cl_placement_moves(const struct cl_placement *p);
+/* Returns a placement with the options of `p`, and without an id or groups. */
+struct cl_placement cl_placement_options(const struct cl_placement *p);
+bool cl_placement_same_wish(
+    const struct cl_placement *x, const struct cl_placement *y);
+/* It is to do as `want` does from now on, and moves there.  Unless it is there
+ * already it remembers, until it is, what it wanted before. */
+void cl_placement_send(struct arena *a, const struct cl_catalog *c,
+    struct cl_placement *p, const struct cl_placement *want);
+/* It wants again what it did before it was sent away (p->former is there). */
+void cl_placement_call_back(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
+/* Of one that moves: it cannot be called back any more. */
+void cl_placement_finalize(struct cl_placement *p);
+/* Was there a placement of that id, which has been removed? */
+bool cl_placement_gone(const struct cl_catalog *c, uint32_t id);
+/* That, or it is about to be. */
+bool cl_placement_retired(const struct cl_catalog *c, uint32_t id);
+/* How many tables are in a placement, or on their way there. */
+uint32_t cl_placement_tables(const struct cl_catalog *c, uint32_t placement);
+/* Gives a placement without slots its layout and its first groups. */
+void cl_placement_create(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
+/* The fewest groups of a ranged placement, whatever its size and load. */
+uint32_t cl_placement_groups_needed(
+    const struct cl_catalog *c, const struct cl_placement *p);
+/* The groups with which it spreads its rows evenly over the nodes that it may
+ * use: 1 if each of them has every row. */
+uint32_t cl_placement_groups_to_spread(
+    const struct cl_catalog *c, const struct cl_placement *p);
+/* The groups with which so many nodes can have even shares. */
+uint32_t cl_groups_for_nodes(uint32_t nodes);
+/* The group has at least so many voters, also at each step of a move. */
+uint32_t cl_placement_fewest_voters(
+    const struct cl_placement *p, uint32_t slot);
+/* Sets splits_to, if the placement has fewer groups and can split now. */
+bool cl_placement_want_groups(
+    const struct cl_catalog *c, struct cl_placement *p, uint32_t groups);
+/* After a split: begins the move that has waited for the last one. */
+void cl_placement_go_on(
+    struct arena *a, const struct cl_catalog *c, struct cl_placement *p);
+/* Adds the group that has split off. */
+void cl_placement_split(struct arena *a, struct cl_placement *p);
+/* Its groups are to go on with a table of others. */
+void cl_placement_continue(struct arena *a, struct cl_placement *p);
+/* They do, and may move now. */
+void cl_placement_arrive(struct cl_placement *p);
+/* The move is over: only those are listed that were to have copies. */
+void cl_placement_settle(struct arena *a, struct cl_placement *p);
+/* Is it listed: has it a copy, or is it to get one? */
+bool cl_slot_has(const struct cl_slot_map *s, uint32_t member);
+/* In any of its slots. */
+bool cl_placement_has(const struct cl_placement *p, uint32_t member);
+/* Who had copies when the slot's move began, and who is to have them; all, when
+ * it does not move. `out` has room for CL_COPIES_MAX; returns how many. */
+uint32_t cl_slot_from(const struct cl_slot_map *s, uint32_t *out);
+uint32_t cl_slot_to(const struct cl_slot_map *s, uint32_t *out);
+/* Does a count of rows go by the member's copy of that slot? Not by one that a
+ * move is still making. */
+bool cl_placement_counts(
+    const struct cl_placement *p, uint32_t slot, uint32_t member);
+/* Who leads the slot, as far as the catalog can tell. While it moves that is
+ * one who had a copy before: others may have none yet, or one of long ago, and
+ * would only wait. */
+uint32_t cl_slot_leader(const struct cl_slot_map *s);
+
 #endif

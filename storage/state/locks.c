@@ -263,6 +263,30 @@ conflicts_with_earlier(const struct st_locks *l, const struct st_lock_want *w)
 	return blocker_of(bucket_of(l, w->hash), w) || run_in_the_way(l, w);
 }
 
+/* Asserts the invariants of the lock table (README.md) for the request that has
+ * made a transition. `aged`: it has just been queued by wait-die. */
+static void
+check(const struct st_locks *l, const struct st_lock_req *req, bool aged)
+{
+	uint32_t n_blocked = 0;
+
+	for (uint32_t i = 0; i < req->n; i++) {
+		const struct st_lock_want *w = &req->wants[i];
+		const struct st_lock_want *x =
+		    aged && w->blocked ? blocker_of(bucket_of(l, w->hash), w)
+				       : NULL;
+		bool all_keys_queued = list_linked(&w->link) == req->queued;
+		bool waits_for_younger = !x || !x->req->age ||
+					 x->req->age > req->age ||
+					 x->req->committed;
+
+		ASSERT(all_keys_queued);
+		ASSERT(waits_for_younger);
+		n_blocked += w->blocked;
+	}
+	ASSERT(!req->queued || n_blocked == req->n_blocked);
+}
+
 static bool
 began_later(const struct st_lock_req *x, const struct st_lock_req *than)
 {
@@ -402,8 +426,11 @@ st_locks_acquire(struct st_locks *l, struct st_lock_req *req)
 		list_push(place_of(l, w), &w->link);
 		w->blocked = conflicts_with_earlier(l, w);
 		req->n_blocked += w->blocked;
+		if (w->blocked && mutate("queued_up_to_conflict"))
+			break;
 	}
 	count(l, req);
+	check(l, req, false);
 	return req->n_blocked == 0;
 }
 
@@ -419,6 +446,7 @@ st_locks_impose(struct st_locks *l, struct st_lock_req *req)
 		list_push(bucket_of(l, req->wants[i].hash)->next,
 		    &req->wants[i].link);
 	count(l, req);
+	check(l, req, false);
 }
 
 /* A transaction does not wait for who waits and is in no transaction: through
@@ -492,7 +520,7 @@ must_die(struct st_locks *l, struct st_lock_req *req)
 		}
 		waits |= w->blocked;
 	}
-	return waits && older;
+	return waits && older && !mutate("older_awaited");
 }
 
 /* Puts the want behind all but those that are passed over. Behind the first of
@@ -549,6 +577,7 @@ st_locks_acquire_aged(struct st_locks *l, struct st_lock_req *req)
 	for (uint32_t i = 0; i < req->n; i++)
 		push_passing(l, &req->wants[i]);
 	count(l, req);
+	check(l, req, true);
 	return req->n_blocked ? ST_LOCKS_WAITS : ST_LOCKS_GRANTED;
 }
 
@@ -573,6 +602,7 @@ st_locks_hand_over(
 	from->queued = false;
 	to->queued = true;
 	to->n_blocked = 0;
+	check(l, to, false);
 }
 
 static struct st_lock_req *
@@ -668,6 +698,7 @@ grant(struct st_locks *l, struct st_lock_want *w)
 	ASSERT(w->req->n_blocked > 0);
 	if (--w->req->n_blocked == 0) {
 		list_del(&w->req->wait);
+		check(l, w->req, false);
 		w->req->granted(w->req);
 	}
 }
@@ -736,6 +767,7 @@ st_locks_release(struct st_locks *l, struct st_lock_req *req)
 		st_locks_reconsider(l);
 	l->n_wants -= req->list ? 1 : req->n + req->n_runs;
 	l->n_reqs--;
+	check(l, req, false);
 }
 
 bool

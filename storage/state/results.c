@@ -203,11 +203,12 @@ st_results_begin(struct st_results *r, const struct st_op *op, uint64_t index,
     cl_stamp stamp)
 {
 	struct session *s = find(r, op->session);
+	bool first_attempt = !s || !find_result(s, op->sequence);
 
 	ASSERT(index > r->applied);
+	ASSERT(first_attempt);
 	if (!s)
 		s = add(r, op->session);
-	ASSERT(!find_result(s, op->sequence));
 	add_result(r, s,
 	    &(struct st_result){
 		op->sequence, index, stamp, op->outcome, op->reply});

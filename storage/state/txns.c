@@ -47,6 +47,75 @@ st_txns_free(struct st_txns *t)
 	arena_free(t->arena);
 }
 
+/* The last Prepare that a Resolve is for. */
+static uint64_t
+last_of(const struct st_entry *e)
+{
+	return e->kind == ST_ENTRY_RESOLVE_SOME ? e->upto : e->index;
+}
+
+/* ---- invariants ---- */
+
+enum transition { APPEND, APPLY, FORGET, TELL, STEP_DOWN };
+
+/* Asserts the invariants of two-phase commit (storage/txn/README.md) for the
+ * transaction that has made a transition. `e` is the entry that caused it.
+ *
+ * The rules for entries are asserted only at the leader, before the entry can
+ * leave its memory. The assertions at APPLY hold for any log and any stored
+ * records, since a failure there would end every replica. */
+static void
+check(const struct st_txns *t, enum transition what, const struct st_tx *x,
+    const struct st_entry *e)
+{
+	const struct st_decision *d = x->decision;
+	const struct st_part *first =
+	    list_empty(&x->parts)
+		? NULL
+		: LIST_ENTRY(x->parts.next, struct st_part, mate);
+
+	if (what == APPEND) {
+		/* A new part takes over the locks of its request later. */
+		bool keys_locked = !first || first->gone ||
+				   first->locks.queued ||
+				   first->e.index == e->index;
+		bool prepared_in_time =
+		    e->kind != ST_ENTRY_PREPARE ||
+		    (e->stamp <= e->deadline &&
+			(!x->resolved || st_entry_is_commit_record(e)));
+
+		ASSERT(keys_locked);
+		ASSERT(prepared_in_time);
+		ASSERT(!st_entry_is_veto(e) || !st_txns_prepared_at(x));
+	} else if (what == APPLY && e->kind == ST_ENTRY_PREPARE) {
+		ASSERT(first && (!x->resolved || x->resolved >= e->index));
+	} else if (what == APPLY && e->kind == ST_ENTRY_DECIDE) {
+		bool decided_once = d->index == e->index;
+
+		ASSERT(decided_once);
+	} else if (what == APPLY) {
+		/* A Resolve leaves only the parts that it is not for. */
+		ASSERT(!first || first->gone || first->e.index >= e->index ||
+		       first->e.index > last_of(e));
+	} else if (what == FORGET) {
+		bool decision_unneeded =
+		    (d->settled || d->outcome == CL_ABORT) &&
+		    d->deadline < e->stamp;
+
+		ASSERT(decision_unneeded);
+	} else if (what == TELL) {
+		bool decision_applied = d->index <= t->applied;
+
+		ASSERT(decision_applied);
+	} else if (what == STEP_DOWN) {
+		bool only_applied_kept = x->resolved <= t->taken &&
+					 (!d || d->index <= t->taken) &&
+					 (!first || first->e.index <= t->taken);
+
+		ASSERT(only_applied_kept);
+	}
+}
+
 /* ---- finding ---- */
 
 /* Stamps of one member never repeat, and rise. */
@@ -405,14 +474,17 @@ st_txns_unsettled(
 	return NULL;
 }
 
-/* ---- appended ---- */
-
-/* The last Prepare that a Resolve is for. */
-static uint64_t
-last_of(const struct st_entry *e)
+void
+st_txns_telling(const struct st_txns *t, struct st_decision *d, uint64_t now_us)
 {
-	return e->kind == ST_ENTRY_RESOLVE_SOME ? e->upto : e->index;
+	const struct st_tx *x = st_txns_find(t, &d->id);
+
+	d->told_us = now_us;
+	if (x && x->decision == d)
+		check(t, TELL, x, NULL);
 }
+
+/* ---- appended ---- */
 
 void
 st_txns_note(struct st_txns *t, const struct st_entry *e)
@@ -437,25 +509,15 @@ st_txns_note(struct st_txns *t, const struct st_entry *e)
 void
 st_txns_begin(struct st_txns *t, const struct st_entry *e)
 {
-	const struct st_tx *x = st_txns_find(t, &e->txn);
-
-	switch (e->kind) {
-	case ST_ENTRY_PREPARE:
-		if (!st_txns_part(t, &e->txn, e->part))
-			st_txns_add_part(t, e);
-		break;
-	case ST_ENTRY_DECIDE:
-		if (!x || !x->decision)
-			st_txns_add_decision(t, e);
-		break;
-	case ST_ENTRY_RESOLVE:
-	case ST_ENTRY_RESOLVE_SOME:
-		if (!mutate("resolved_forgotten"))
-			st_txns_note(t, e);
-		break;
-	default:
-		break;
-	}
+	if (e->kind == ST_ENTRY_PREPARE)
+		st_txns_add_part(t, e);
+	else if (e->kind == ST_ENTRY_DECIDE)
+		st_txns_add_decision(t, e);
+	else if (st_entry_resolves(e->kind) && !mutate("resolved_forgotten"))
+		st_txns_note(t, e);
+	else
+		return;
+	check(t, APPEND, st_txns_find(t, &e->txn), e);
 }
 
 /* ---- applied ---- */
@@ -501,13 +563,13 @@ static void
 take_prepare(struct st_txns *t, struct arena *a, struct st_gid gid,
     const struct st_entry *e, struct st_effect *out)
 {
-	struct st_tx *x = st_txns_find(t, &e->txn);
+	struct st_tx *x = st_txns_add(t, &e->txn);
 	struct st_part *p = st_txns_part(t, &e->txn, e->part);
 	struct st_meta_op *op;
 	struct buf key, value;
 
 	/* Resolved by an entry before it. */
-	if (x && x->resolved && x->resolved < e->index) {
+	if (x->resolved && x->resolved < e->index) {
 		if (p && p->e.index == e->index)
 			p->gone = e->index;
 		return;
@@ -516,6 +578,7 @@ take_prepare(struct st_txns *t, struct arena *a, struct st_gid gid,
 		return;
 	if (!p)
 		p = st_txns_add_part(t, e);
+	check(t, APPLY, x, e);
 	op = add_op(a, out);
 	buf_init(&key, a);
 	st_key_part(&key, gid, &e->txn, e->part);
@@ -603,21 +666,16 @@ static void
 take_decide(struct st_txns *t, struct arena *a, struct st_gid gid,
     const struct st_entry *e, struct st_effect *out)
 {
-	struct st_tx *x = st_txns_find(t, &e->txn);
+	struct st_tx *x = st_txns_add(t, &e->txn);
 	struct st_part *own = st_txns_commit_record(t, &e->txn);
 
-	out->counts = true;
-	if (x && x->decision && x->decision->index != e->index) {
-		if (!mutate("txn_second_decide")) {
-			out->counts = false;
-			return;
-		}
-		drop_decision(t, x);
-		x = NULL;
-	}
-	if (!x || !x->decision)
+	if (!x->decision)
 		st_txns_add_decision(t, e);
-	x = st_txns_find(t, &e->txn);
+	out->counts =
+	    x->decision->index == e->index || mutate("txn_second_decide");
+	if (!out->counts)
+		return;
+	check(t, APPLY, x, e);
 	put_decision(a, gid, &e->txn, x->decision, out);
 	if (own && !own->gone) {
 		x->decision->patient = own->patient;
@@ -647,6 +705,7 @@ take_resolve(struct st_txns *t, struct arena *a, struct st_gid gid,
 		    p->e.index <= last_of(e))
 			resolve_part(t, a, gid, p, e, out);
 	}
+	check(t, APPLY, x, e);
 	if (mutate("resolved_forgotten"))
 		return;
 	st_txns_note(t, e);
@@ -722,26 +781,29 @@ may_be_asked(const struct st_decision *d, cl_stamp stamp)
 
 static void
 forget_decisions(struct st_txns *t, struct arena *a, struct st_gid gid,
-    cl_stamp stamp, struct st_effect *out)
+    const struct st_entry *e, struct st_effect *out)
 {
 	LIST_FOREACH_SAFE(at, &t->decisions)
 	{
 		struct st_decision *d =
 		    LIST_ENTRY(at, struct st_decision, link);
 		struct st_meta_op *op;
+		struct st_tx *x;
 		struct buf key;
 
-		if (d->stamp + t->conf.retention > stamp)
+		if (d->stamp + t->conf.retention > e->stamp)
 			return;
 		if (!is_settled(d) || d->index > t->taken ||
-		    may_be_asked(d, stamp))
+		    may_be_asked(d, e->stamp))
 			continue;
+		x = st_txns_find(t, &d->id);
+		check(t, FORGET, x, e);
 		op = add_op(a, out);
 		buf_init(&key, a);
 		st_key_decision(&key, gid, &d->id);
 		op->key = buf_view(&key);
 		op->del = true;
-		drop_decision(t, st_txns_find(t, &d->id));
+		drop_decision(t, x);
 	}
 }
 
@@ -773,7 +835,7 @@ st_txns_take(struct st_txns *t, struct arena *a, struct st_gid gid,
 	/* What members must agree on goes by stamps of entries. */
 	if (t->next && t->next < passed)
 		forget_resolved(t, a, gid, passed, out);
-	forget_decisions(t, a, gid, e->stamp, out);
+	forget_decisions(t, a, gid, e, out);
 }
 
 bool
@@ -827,10 +889,13 @@ abandon_txn(struct st_txns *t, struct st_tx *x)
 	x->upto = 0;
 	if (x->newest > t->taken)
 		x->newest = t->taken;
-	if (x->decision && x->decision->index > t->taken)
+	if (x->decision && x->decision->index > t->taken &&
+	    !mutate("decision_outlives_term"))
 		drop_decision(t, x);
 	else
 		drop_if_bare(t, x);
+	/* A record that was dropped stays readable on the list of spares. */
+	check(t, STEP_DOWN, x, NULL);
 }
 
 void

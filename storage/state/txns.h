@@ -100,6 +100,9 @@ size_t st_txns_n_unsettled(const struct st_txns *t);
  * not known to be resolved everywhere. *id is its transaction. */
 struct st_decision *st_txns_unsettled(
     const struct st_txns *t, struct st_decision *d, struct st_txn *id);
+/* The leader is about to send the decision to the participants. */
+void st_txns_telling(
+    const struct st_txns *t, struct st_decision *d, uint64_t now_us);
 /* A prepared write in [from, to), not by the transaction `but` (may be NULL);
  * NULL: none. Unless `upto` is 0, it must be able to commit at or below that.
  */
@@ -128,7 +131,8 @@ struct st_part *st_txns_oldest_in_log(const struct st_txns *t);
 /* A fiber asks what became of it, or does so no more. */
 void st_txns_asking(struct st_txns *t, const struct st_txn *id, bool asking);
 
-/* At the leader, right after the append of an entry of a transaction. */
+/* At the leader, right after the append of an entry of a transaction. A Prepare
+ * or a Decide must be the first for its part or transaction. */
 void st_txns_begin(struct st_txns *t, const struct st_entry *e);
 /* The part that was just begun takes over the places of `from` in the locks. */
 void st_txns_hold(

@@ -526,6 +526,37 @@ a_reader_waits_and_a_younger_transaction_does_not(void)
 	on_node(waiting);
 }
 
+static void
+record_beside_part(struct rig *r)
+{
+	const struct cl_table *t;
+	struct cl_proposed out;
+	struct cl_prepare part;
+	struct cl_commit m;
+	int64_t ids[2];
+
+	(void)r;
+	nr_node(&nr);
+	t = nr_table(&nr, "t");
+	pick_ids(t, ids, 2);
+	part = prepare_of(t, ids, "part");
+	part.txn_slot = part.slot;
+	part.txn_member |= CL_TXN_OF_GATEWAY;
+	CHECK(prepare(&part, &out) == CL_APPLIED);
+	m = commit_of(t, (struct row[]){{.id = ids[0]}, {.id = ids[1]}}, 2);
+	m.txn_stamp = part.txn_stamp;
+	m.txn_member = part.txn_member;
+	CHECK(commit(&m, &out) == CL_REFUSED && out.reason == CL_REFUSE_BUSY);
+	resolve(&part, CL_ABORT);
+	nr_node_stop(&nr);
+}
+
+static void
+a_commit_record_is_refused_if_its_transaction_has_a_part(void)
+{
+	on_node(record_beside_part);
+}
+
 /* ---- after a crash ---- */
 
 static struct cl_prepare left;
@@ -837,6 +868,8 @@ CU_MAIN("commit",
 	a_reader_asks_what_became_of_a_prepared_row},
     {"a_reader_waits_and_a_younger_transaction_does_not",
 	a_reader_waits_and_a_younger_transaction_does_not},
+    {"a_commit_record_is_refused_if_its_transaction_has_a_part",
+	a_commit_record_is_refused_if_its_transaction_has_a_part},
     {"prepared_parts_and_their_locks_outlive_a_crash",
 	prepared_parts_and_their_locks_outlive_a_crash},
     {"a_commit_without_a_timestamp_gets_that_of_its_part",

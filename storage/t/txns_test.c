@@ -122,6 +122,7 @@ append(struct st_entry e, uint64_t index)
 {
 	e.index = index;
 	e.stamp = stamp + index;
+	st_txns_lock(txns); /* as at any leader */
 	st_txns_begin(txns, &e);
 }
 

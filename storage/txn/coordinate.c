@@ -352,6 +352,8 @@ conclude(struct commit *c)
 		/* Under the own locks, which are held since before. */
 		if (st_prop_conditions(&c->o.p))
 			outcome = CL_APPLIED;
+	} else if (mutate("committed_unprepared")) {
+		outcome = CL_APPLIED;
 	} else if (!take_false(c)) {
 		not_prepared(c);
 		return;
@@ -523,7 +525,9 @@ record_locked(struct commit *c)
 	}
 	why = suits_parallel(c) ? st_operation_stamp(&c->o, &p->out->stamp)
 				: CL_REFUSE_BUSY;
-	if (!why && st_txns_commit_record(p->group->txns, &c->o.txn))
+	/* The record must be the transaction's only part in this group. */
+	if (!why &&
+	    st_txns_prepared_at(st_txns_find(p->group->txns, &c->o.txn)))
 		why = CL_REFUSE_BUSY;
 	if (why) {
 		refuse(c, why);

@@ -70,7 +70,6 @@ log_abort(struct st_group *g, const struct raft_term *b,
 		if (!st_propose_stamp(g, 0, &e.stamp))
 			return false;
 	}
-	ASSERT(!decision_of(g, txn));
 	metric_inc(M_NODE_TXN_ABORTED);
 	return st_pending_wait(st_group_append(g, &e)) == ST_APPLIED;
 }

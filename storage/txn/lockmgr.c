@@ -423,6 +423,71 @@ log_all(struct st_lockmgr *m)
 	return done;
 }
 
+static uint32_t
+mark_of(const struct st_group *g)
+{
+	return st_group_applied_schema(g, CL_TABLE_LOCKS);
+}
+
+/* Returns when the holders of unlogged locks have reported or lost them. */
+static uint64_t
+recovery_end(const struct st_lockmgr *m, bool leased)
+{
+	if (!m->inherited && !m->n_incomplete)
+		return 0;
+	return m->led_us + (leased ? CL_LOCK_LEASE_US : SHORT_RECOVERY_US);
+}
+
+/* ---- invariants ---- */
+
+static bool
+has_rival(const struct st_lockmgr *m, const struct entry *e)
+{
+	LIST_FOREACH(at, bucket_of(m, &e->lock))
+	{
+		const struct entry *x = LIST_ENTRY(at, struct entry, bucket);
+
+		if (x->granted && x->client != e->client &&
+		    same_object(&x->lock, &e->lock) &&
+		    (cl_mode_conflicts(e->lock.mode) &
+			CL_MODE_BIT(x->lock.mode)))
+			return true;
+	}
+	return false;
+}
+
+/* Asserts the lock manager's invariants (README.md) after a transition. `c` is
+ * the session that it concerns, `granted` the entry that it has granted, and
+ * `told` the lock whose grant the session is about to be told. Each may be
+ * NULL.
+ *
+ * Only a new grant must be free of conflicts. The log and the sessions' reports
+ * may list locks that were released before others were granted. */
+static void
+check(const struct st_lockmgr *m, const struct client *c,
+    const struct entry *granted, const struct cl_object_lock *told)
+{
+	ASSERT(m->n_incomplete <= m->n_clients);
+	ASSERT(m->n_clients || !m->n_entries);
+	ASSERT(!c || !c->waiting || (!c->waiting->granted && !c->restored));
+	if (granted) {
+		bool recovery_over =
+		    now_us(m) >= recovery_end(m, is_leased(&granted->lock));
+
+		ASSERT(!has_rival(m, granted));
+		ASSERT(recovery_over);
+	}
+	if (told && is_leased(told)) {
+		const struct st_group *g =
+		    st_group_find(m->node, CL_PLACEMENT_CATALOG, 0);
+		bool grant_logged =
+		    mark_of(g) % 2 == 1 ||
+		    st_lock_log_covers(m->log, c->by.session, told);
+
+		ASSERT(grant_logged);
+	}
+}
+
 /* ---- terms ---- */
 
 static void
@@ -433,12 +498,6 @@ begin_term(struct st_lockmgr *m, struct raft_term term)
 	ASSERT(!m->n_incomplete && !m->n_entries);
 	m->term = term;
 	m->challenge = 0;
-}
-
-static uint32_t
-mark_of(const struct st_group *g)
-{
-	return st_group_applied_schema(g, CL_TABLE_LOCKS);
 }
 
 /* Returns the catalog's group if this node leads it.  Discards the locks of an
@@ -459,6 +518,7 @@ refresh(struct st_lockmgr *m)
 	}
 	if (!mutate("lock_lease_endless"))
 		expire(m, now_us(m));
+	check(m, NULL, NULL, NULL);
 	return g;
 }
 
@@ -473,15 +533,6 @@ take_over(struct st_lockmgr *m)
 		return NULL;
 	g = refresh(m);
 	return raft_term_cmp(&term, &m->term) == 0 ? g : NULL;
-}
-
-/* Returns when the holders of unlogged locks have reported or lost them. */
-static uint64_t
-recovery_end(const struct st_lockmgr *m, bool leased)
-{
-	if (!m->inherited && !m->n_incomplete)
-		return 0;
-	return m->led_us + (leased ? CL_LOCK_LEASE_US : SHORT_RECOVERY_US);
 }
 
 /* Returns whether every later leader will know that leases may exist. */
@@ -743,7 +794,8 @@ grant(struct request *r)
 			entry_remove(m, c->waiting);
 			return CL_LOCKS_STEP_BACK;
 		}
-		if (is_blocked(m, c->waiting, NULL)) {
+		if (is_blocked(m, c->waiting, NULL) &&
+		    !mutate("lock_conflict_ignored")) {
 			if (now >= until)
 				return give_up(r, c);
 		} else if (now < recovered && !mutate("locks_not_recovered")) {
@@ -751,8 +803,11 @@ grant(struct request *r)
 				return CL_LOCKS_RECOVERING;
 			until = now + RECOVERY_POLL_US;
 		} else if (!leased || logs || is_marked(m, g)) {
-			c->waiting->granted = true;
+			struct entry *e = c->waiting;
+
+			e->granted = true;
 			c->waiting = NULL;
+			check(m, c, e, NULL);
 			return logs ? log_grant(r) : CL_LOCKS_OK;
 		} else if (m->unmarking ||
 			   st_group_schema(g, CL_TABLE_LOCKS) != mark_of(g)) {
@@ -841,8 +896,12 @@ st_lockmgr_serve(struct st_node *n, struct arena *a,
 	r.until_us = now_us(r.mgr) + m->wait_us;
 	cond_init(&r.wake, n->world);
 	out->state = (uint8_t)admit(&r);
-	if (out->state == CL_LOCKS_WAITING)
+	check(r.mgr, client_find(r.mgr, r.session), NULL, NULL);
+	if (out->state == CL_LOCKS_WAITING) {
 		out->state = (uint8_t)grant(&r);
+		check(r.mgr, client_find(r.mgr, r.session), NULL,
+		    out->state == CL_LOCKS_OK ? m->wanted : NULL);
+	}
 	annotate(&r, out);
 	/* A deposed leader must not extend a lease. */
 	if (st_serving_end(&on))

@@ -833,7 +833,7 @@ st_prop_result(struct st_prop *p, bool *again)
 	struct st_result r;
 
 	*again = false;
-	if (mutate("result_not_kept"))
+	if (mutate("result_not_kept") || mutate("result_ignored"))
 		return false;
 	switch (st_results_find(p->group->results,
 	    (const uint8_t *)p->m->session.p, p->m->sequence, &r)) {

@@ -275,7 +275,7 @@ tell_all(struct st_group *g, const struct st_txn *txn, struct st_decision *d)
 
 	if (g->node->state > ST_NODE_SERVING)
 		return 0;
-	d->told_us = world_mono_us(g->node->world);
+	st_txns_telling(g->txns, d, world_mono_us(g->node->world));
 	for (uint32_t i = 0; i < d->n_participants; i++) {
 		if (d->told[i] || d->telling[i])
 			continue;

@@ -18,6 +18,7 @@
 #include "storage/txn/drain.h"
 #include "storage/txn/lock_transfer.h"
 #include "storage/txn/propose.h"
+#include "storage/txn/transfer_check.h"
 
 /* A replica that misses the adoption needs a snapshot of the whole target
  * group, so each step waits this long for the live ones. */
@@ -299,8 +300,10 @@ append(const struct adopting *x, struct st_group *g)
 			break;
 		st_adopted_stamps(g, &after, &e.floor);
 		e.stamp = st_clock_next(x->node, after, &why);
-		if (e.stamp)
+		if (e.stamp) {
+			st_transfer_check(g, &e);
 			return st_group_append(g, &e);
+		}
 		if (why == CL_CLOCK_SKEW)
 			break;
 		st_clock_wait(x->node);

@@ -205,8 +205,16 @@ is_single_change(const struct st_group *g, const struct st_members *next)
 	return node && !first_without(g, &x, &y) && !first_without(g, &y, &x);
 }
 
-/* The next members; they count from the entry's append, and only one change is
- * under way at a time. */
+static bool
+no_change_in_flight(const struct st_group *g)
+{
+	for (uint64_t i = g->raft->applied + 1; i <= g->raft->last; i++)
+		if (st_group_pending(g, i)->entry.kind == ST_ENTRY_MEMBERS)
+			return false;
+	return true;
+}
+
+/* Proposes the next members. They count from the entry's append. */
 static void
 change(
     struct st_group *g, struct st_members *next, const struct st_members *want)
@@ -215,6 +223,8 @@ change(
 	struct st_pending *p;
 
 	ASSERT(st_group_is_leader(g) && is_single_change(g, next));
+	ASSERT(
+	    g->gid.placement == CL_PLACEMENT_CATALOG || no_change_in_flight(g));
 	put_in_order(next, want);
 	if (!is_healthy(g, next)) {
 		wait_a_little(g);
@@ -277,17 +287,29 @@ awaits_learners(struct st_group *g, const struct st_members *next,
 	return waits;
 }
 
+/* Unlike st_replicate_keeps_up, this does not depend on the time. */
+static bool
+has_caught_up(struct st_group *g, uint32_t member)
+{
+	const struct st_progress *p = st_replicate_peer(g, member);
+
+	return !p || (p->raft->match && !p->raft->resyncing);
+}
+
 static void
 add(struct st_group *g, uint32_t member, const struct st_members *want)
 {
 	struct st_members next = members_of(g);
 
 	next.ids[next.n++] = member;
-	if ((!st_replicate_learner(g, member) && !comes_unready(g, member)) ||
-	    awaits_learners(g, &next, want))
+	if ((!st_replicate_learner(g, member) && !comes_unready(g, member) &&
+		!mutate("voter_before_catch_up")) ||
+	    awaits_learners(g, &next, want)) {
 		wait_a_little(g);
-	else
-		change(g, &next, want);
+		return;
+	}
+	ASSERT(has_caught_up(g, member) || is_finalized(g));
+	change(g, &next, want);
 }
 
 static void

@@ -14,6 +14,7 @@
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/settle.h"
+#include "storage/txn/transfer_check.h"
 
 /* The longest that new Prepares wait for the earlier ones to end. */
 #define HOLD_US 100000u
@@ -84,7 +85,7 @@ append_fence(struct st_group *g, const struct st_entry *fence)
 	struct st_entry e = *fence;
 	enum cl_clock_state why;
 
-	ASSERT(g->state == ST_GROUP_LEADING && !oldest_part(g));
+	st_transfer_check(g, &e);
 	if (g->node->state != ST_NODE_SERVING || !st_group_allows(g, &e))
 		return NULL;
 	e.stamp = st_clock_next(g->node, g->last_stamp, &why);

@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/kv.h"
+#include "storage/placement/adopt.h"
 #include "storage/placement/handover.h"
 #include "storage/placement/past_drops.h"
 #include "storage/placement/shard_stats.h"
@@ -409,10 +410,10 @@ hold_catalogs(void (*how)(struct st_group *g))
 		how(st_group_find(nodes[i], CL_PLACEMENT_CATALOG, 0));
 }
 
-/* Begins a transfer that no catalog sees end, and freezes the shard. The driver
- * gets no further, because the second node is not ready. */
+/* Begins a transfer that no catalog sees end. The driver freezes nothing,
+ * because the second node is not ready. */
 static uint32_t
-freeze_by_hand(uint16_t source)
+begin_by_hand(void)
 {
 	uint32_t number;
 
@@ -422,6 +423,14 @@ freeze_by_hand(uint16_t source)
 	AWAIT(st_node_catalog_version(x.third.node) ==
 	      cl_catalog_version(catalog()));
 	hold_catalogs(st_group_hold);
+	return number;
+}
+
+static uint32_t
+freeze_by_hand(uint16_t source)
+{
+	uint32_t number = begin_by_hand();
+
 	(void)st_drain_and_freeze(x.leader[source], number);
 	AWAIT(st_group_logged(x.follower[source]).frozen == number);
 	return number;
@@ -433,6 +442,25 @@ await_end(void)
 	group_at(x.second.node, x.leader[AWAY]->gid)->resync.deaf = false;
 	hold_catalogs(st_group_release);
 	AWAIT(!cl_transfer_in_progress(placement()));
+}
+
+static void
+premature(struct rig *r)
+{
+	struct cl_adopt take = {.placement = CL_PLACEMENT_DEFAULT,
+	    .step = CL_ADOPT_TAKE,
+	    .wait_us = 1,
+	    .slots = &(struct cl_slot_ref){AWAY, 1},
+	    .n_slots = 1};
+	struct cl_progress out;
+
+	begin_scene();
+	take.number = begin_by_hand();
+	st_adopt_serve(nr.node, r->arena, &take, 0, soon(), &out);
+	CHECK(out.slots[0].state != CL_SLOT_DONE);
+	CHECK(!st_adopted_number(x.leader[AWAY], UINT64_MAX));
+	await_end();
+	end_scene();
 }
 
 static void
@@ -586,6 +614,12 @@ static void
 only_locks_and_parts_in_the_shard_postpone_it(void)
 {
 	on_cluster(draining);
+}
+
+static void
+a_shard_is_not_adopted_before_its_freeze(void)
+{
+	on_cluster(premature);
 }
 
 static void
@@ -941,6 +975,8 @@ CU_MAIN("transfer",
     {"requests_from_before_a_return_fail", requests_from_before_a_return_fail},
     {"only_locks_and_parts_in_the_shard_postpone_it",
 	only_locks_and_parts_in_the_shard_postpone_it},
+    {"a_shard_is_not_adopted_before_its_freeze",
+	a_shard_is_not_adopted_before_its_freeze},
     {"a_lagging_replica_neither_serves_nor_adopts",
 	a_lagging_replica_neither_serves_nor_adopts},
     {"a_transfer_outlasts_a_raise_of_the_level",

@@ -9,6 +9,7 @@
 #include "storage/txn/rowlocks_int.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/tenure.h"
+#include "storage/txn/transfer_check.h"
 
 /* The longest that each phase keeps new transactions out. */
 #define PHASE_US 100000u
@@ -20,8 +21,8 @@
 /* That time starts again after this long without an attempt. */
 #define FORGET_US 120000000u
 
-static bool
-locks_departing_key(const struct st_group *g, const struct st_lock_req *r)
+bool
+st_locks_departing_key(const struct st_group *g, const struct st_lock_req *r)
 {
 	for (uint32_t i = 0; i < r->n_runs; i++)
 		if (st_keys_depart(g, r->runs[i].first, r->runs[i].last))
@@ -44,7 +45,7 @@ oldest_part(const struct st_group *g)
 	{
 		const struct st_part *p = LIST_ENTRY(at, struct st_part, link);
 
-		if (locks_departing_key(g, &p->locks))
+		if (st_locks_departing_key(g, &p->locks))
 			return p;
 	}
 	return NULL;
@@ -76,7 +77,7 @@ holds_departing_row(const struct st_group *g, const struct st_holder *h,
 
 		if (x != except &&
 		    (x->req.set && x->use ? st_table_departs(g, x->use->table)
-					  : locks_departing_key(g, &x->req)))
+					  : st_locks_departing_key(g, &x->req)))
 			return true;
 	}
 	return false;
@@ -169,6 +170,7 @@ append_with_ranges(struct st_group *g, struct st_entry freeze)
 
 	freeze.ranges = st_ranges_in_transfer(
 	    a, c, cl_catalog_placement(c, g->gid.placement), CL_ANY_GROUP);
+	st_transfer_check(g, &freeze);
 	p = st_group_append(g, &freeze);
 	arena_free(a);
 	return p;

@@ -10,6 +10,9 @@
  * and waits until it is applied. Returns false if it could not do so now. */
 bool st_drain_and_freeze(struct st_group *g, uint32_t number);
 
+/* Whether the request locks a key of the shards that are being transferred. */
+bool st_locks_departing_key(
+    const struct st_group *g, const struct st_lock_req *r);
 /* Whether the write must treat the departing shards as frozen already. */
 bool st_drain_refuses_write(const struct st_prop *p);
 

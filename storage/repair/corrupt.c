@@ -143,6 +143,7 @@ serve_as_last_resort(struct st_group *g)
 	g->resync.last_resort = true;
 	g->resync.unsound_us = g->resync.poll_us =
 	    world_mono_us(g->node->world);
+	st_resync_check(g);
 	cond_broadcast(&g->changed);
 	if (g->node->state <= ST_NODE_SERVING)
 		st_background(g->node, "last resort", watch_fiber, g);
@@ -154,6 +155,7 @@ st_corrupt_received(struct st_group *g, struct str row_key)
 	ASSERT(g->incomplete);
 	set_bad_key(g, row_key);
 	g->resync.last_resort = true;
+	st_resync_check(g);
 }
 
 void
@@ -206,6 +208,7 @@ take_report(struct st_node *n, struct str key)
 	 */
 	metric_inc(M_NODE_SCRUB_DIFFERENCES);
 	g->resync.damaged = g->resync.again = true;
+	st_resync_check(g);
 	st_corrupt_mark(g);
 }
 

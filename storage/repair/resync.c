@@ -67,6 +67,21 @@ note_away(struct st_group *g, bool away)
 	g->resync.away = away;
 }
 
+void
+st_resync_check(const struct st_group *g)
+{
+	const struct st_resync *r = &g->resync;
+	bool marked_incomplete = g->incomplete == r->begun;
+
+	ASSERT(marked_incomplete);
+	if (g->incomplete) {
+		ASSERT(!st_group_complete(g) && !st_group_is_leader(g));
+		ASSERT(r->away || g->node->n_incomplete);
+	} else {
+		ASSERT(!r->again && !(r->damaged && r->last_resort));
+	}
+}
+
 /* ---- asking ---- */
 
 /* The leader, as far as known; else each in turn, which makes one of them
@@ -567,7 +582,7 @@ adopt(struct pull *p, struct state *s)
 	    [ST_PASS_TRUSTED] = "trusted"};
 	struct st_group *g = p->group;
 	struct err *e;
-	bool ok;
+	bool ok, rebuilt_in_full;
 
 	promise_state(g, s);
 	st_group_hold(g);
@@ -584,7 +599,7 @@ adopt(struct pull *p, struct state *s)
 	ok = ok && st_pull_write(p, adopt_job, s, &s->catalog);
 	if (ok) {
 		engine_sync(p->node->engine);
-		if (!g->incomplete)
+		if (!g->incomplete && !mutate("snapshot_unmarked"))
 			note_incomplete(g, true);
 		g->resync.begun = true;
 		/* Corruption may have been found during the job. */
@@ -598,9 +613,9 @@ adopt(struct pull *p, struct state *s)
 		e = adopt_memory(g, s);
 		ASSERT(!e); /* is_sound */
 		ASSERT(raft_term_cmp(&g->raft->last_term, &g->raft->vote) <= 0);
-		ASSERT(!st_group_complete(g) && !st_group_is_leader(g));
-		ASSERT(!s->damaged || s->pass.mode == ST_PASS_FULL ||
-		       mutate("damaged_replica_trusted"));
+		rebuilt_in_full = !s->damaged || s->pass.mode == ST_PASS_FULL;
+		ASSERT(rebuilt_in_full);
+		st_resync_check(g);
 		st_config_load(g);
 		observe_reset(g);
 		LOG(p->node->world, LOG_INFO, "resync", "begun",
@@ -759,8 +774,7 @@ finish(struct pull *p, struct finish *f)
 	struct st_group *g = p->group;
 	bool ok, repairs;
 
-	ASSERT(g->incomplete && g->resync.begun && !st_group_is_leader(g));
-	ASSERT(g->raft->applied >= st_pass_index(&f->pass));
+	ASSERT(g->incomplete && g->raft->applied >= st_pass_index(&f->pass));
 	st_group_hold(g);
 	/* The copy may be ahead of what others have by now. */
 	if (p->node->witness)
@@ -779,6 +793,7 @@ finish(struct pull *p, struct finish *f)
 		g->resync.again = false;
 		note_incomplete(g, false);
 		st_corrupt_rebuilt(g);
+		st_resync_check(g);
 		cond_broadcast(&g->changed);
 		st_fill_wake(p->node);
 		metric_inc(M_NODE_RESYNCS_ENDED);
@@ -835,6 +850,7 @@ step(struct st_group *g, struct pull_inventory *inventory)
 	/* It has moved away; if it comes back the leader sends entries again.
 	 */
 	note_away(g, !st_catalog_is_member(n, g->gid));
+	st_resync_check(g);
 	if (g->resync.away)
 		return GOING_DONE;
 	/* Another leader had the entries after all. */
@@ -919,6 +935,7 @@ enqueue(struct st_group *g)
 {
 	struct st_node *n = g->node;
 
+	st_resync_check(g);
 	if (g->resync.running || list_linked(&g->resync.link) ||
 	    n->state > ST_NODE_SERVING)
 		return;

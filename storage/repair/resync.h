@@ -39,6 +39,9 @@ struct st_emptied {
 	uint64_t rows, bytes;
 };
 bool st_resync_empty(struct st_group *g, uint32_t ask, struct st_emptied *out);
+/* Asserts the invariants of the replica's state (README.md), after each of its
+ * transitions. */
+void st_resync_check(const struct st_group *g);
 /* Goes on with what a stop or a crash has cut short. */
 void st_resync_start(struct st_node *n);
 

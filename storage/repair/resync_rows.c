@@ -397,8 +397,6 @@ fetch_page(struct pull *p, struct install *x, const struct st_pass *pass,
 	return false;
 }
 
-/* Nothing is applied from before the page is asked for until it is installed,
- * so that it is not too old when it comes. */
 enum going
 st_pull_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 {
@@ -413,14 +411,20 @@ st_pull_page(struct pull *p, struct st_scratch *s, const struct st_pass *pass)
 	    .damaged = g->resync.damaged,
 	    .after = st_pass_end(pass),
 	    .result = INSTALL_OLD};
-	bool ok;
+	bool ok, nothing_applied;
+	uint64_t applied;
 
-	ASSERT(g->incomplete && !st_group_is_leader(g));
+	ASSERT(g->incomplete);
 	if (!own && pass->mode != ST_PASS_FULL)
 		return GOING_AGAIN;
 	if (!mutate("resync_page_any_index"))
 		st_group_hold(g);
+	applied = g->raft->applied;
 	ok = fetch_page(p, &x, pass, own);
+	/* Otherwise the page could be older than the replica's other rows. */
+	nothing_applied = g->raft->applied == applied;
+	ASSERT(nothing_applied);
+	st_resync_check(g);
 	if (ok && x.result == INSTALL_OK && x.corrupt.len)
 		st_corrupt_received(g, x.corrupt);
 	if (!mutate("resync_page_any_index"))

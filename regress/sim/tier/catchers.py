@@ -2,12 +2,13 @@
 """The list of mutants and their catchers. As a program, prints the list's faults."""
 import collections
 import dataclasses
+import functools
 import itertools
 import re
 import subprocess
 from collections.abc import Iterator
 
-from runs import SIM, TOP
+from runs import SIM, TOP, Result
 
 LIST = SIM / "mutants"
 # The check makes at most this many runs for a mutant.
@@ -21,6 +22,14 @@ def varied(seed: str, steps: int) -> str:
     return f"{number}.{int(variation or 0) + steps}".removesuffix(".0")
 
 
+@functools.cache
+def assertions() -> dict[str, str]:
+    """The assertion that each mutant in a README's table of invariants must trip."""
+    text = "".join(path.read_text() for path in TOP.glob("storage/*/README.md"))
+    rows = re.findall(r"^\|.*\| `(\w+)` \| `(\w+)` \|$", text, re.M)
+    return {mutant: assertion for assertion, mutant in rows}
+
+
 @dataclasses.dataclass(frozen=True)
 class Mutant:
     name: str
@@ -30,6 +39,11 @@ class Mutant:
     @property
     def is_simulated(self) -> bool:
         return ":" not in self.catcher
+
+    def is_caught(self, result: Result) -> bool:
+        assertion = assertions().get(self.name)
+        return result.has_verdict() and (not assertion or bool(
+            re.search(rf"assertion failed: .*\b{assertion}\b", result.output)))
 
     def variations(self) -> Iterator[str]:
         """The seeds, and then their following variations in turn, without end."""

@@ -32,7 +32,7 @@ def passes_unmutated(tier: Tier, sim: Simulator, scenario: str, seed: str) -> bo
 
 def check_simulated(tier: Tier, sim: Simulator, mutant: Mutant) -> None:
     for seed in mutant.runs():
-        if run_mutated(sim, mutant, seed).has_verdict():
+        if mutant.is_caught(run_mutated(sim, mutant, seed)):
             if passes_unmutated(tier, sim, mutant.catcher, seed):
                 tier.check(True, mutant.name)
                 tier.say(f"mutant {mutant.name}: found by {mutant.catcher}, "
@@ -60,13 +60,15 @@ def run_directed(directory: Path, catcher: str, mutant: str | None) -> Result:
     return execute(["env", "SKAIDB_VARIANT=mutations", *argv], repeat, mutant, cwd=TOP)
 
 
-def check_directed(tier: Tier, directory: Path, catcher: str, names: list[str]) -> None:
+def check_directed(tier: Tier, directory: Path, catcher: str,
+                   mutants: list[Mutant]) -> None:
     plain = run_directed(directory, catcher, None)
     if not tier.check(not plain.status, f"{catcher} without a mutant", plain.details()):
         return
-    for name in names:
+    for mutant in mutants:
+        name = mutant.name
         result = run_directed(directory, catcher, name)
-        if tier.check(result.has_verdict(), f"mutant {name} survives {catcher}",
+        if tier.check(mutant.is_caught(result), f"mutant {name} survives {catcher}",
                       result.details()):
             # The reason tells a catch from a server that did not start.
             reason = re.findall(r"^(?:FAIL|stopped in) .*", result.output, re.M)
@@ -74,10 +76,10 @@ def check_directed(tier: Tier, directory: Path, catcher: str, names: list[str]) 
 
 
 def check_mutants(tier: Tier, sim: Simulator | None, mutants: list[Mutant]) -> None:
-    directed: dict[str, list[str]] = {}
+    directed: dict[str, list[Mutant]] = {}
     for mutant in mutants:
         if not mutant.is_simulated:
-            directed.setdefault(mutant.catcher, []).append(mutant.name)
+            directed.setdefault(mutant.catcher, []).append(mutant)
     if directed:
         directory = build("mutations", *sorted(set(map(target_of, directed))))
         tier.each(check_directed, ((tier, directory, *x) for x in directed.items()))

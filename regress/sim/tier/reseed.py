@@ -50,7 +50,7 @@ class Journal:
     def catches(self, mutant: Mutant, seed: str) -> bool:
         run = f"{mutant.catcher} {seed} {mutant.name}"
         if not self.lines & {run + " caught", run + " survived"}:
-            caught = run_mutated(self.sim, mutant, seed).has_verdict()
+            caught = mutant.is_caught(run_mutated(self.sim, mutant, seed))
             self.note(run + (" caught" if caught else " survived"))
         return run + " caught" in self.lines
 

@@ -597,7 +597,7 @@ take_ack(
 	    ack.last >= sent->prev.index + sent->count + sent->behind) {
 		struct st_progress *p = st_replicate_peer(g, l->member);
 
-		if (part->current_us > p->current_us)
+		if (p && part->current_us > p->current_us)
 			p->current_us = part->current_us;
 	}
 	st_group_drive(g);

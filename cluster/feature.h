@@ -357,5 +357,7 @@
 #define CL_FEATURE_KEPT_PARENTS 12u
 /* Nodes answer a table lock request with CL_LOCKS_IN_FLIGHT. */
 #define CL_FEATURE_WRITES_IN_FLIGHT 12u
+/* A node's change buffer may hold removals of index entries. */
+#define CL_FEATURE_BUFFERED_REMOVALS 12u
 
 #endif

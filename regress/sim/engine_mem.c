@@ -853,6 +853,8 @@ next_record(struct records *r, struct str *key, struct str *val)
 			continue;
 		if (!order)
 			r->stored = r->stored->next[0];
+		if (str_eq(n->val, ST_BUFFERED_REMOVAL))
+			continue;
 		*val = str_skip(n->val, 1);
 		return true;
 	}

@@ -48,11 +48,12 @@ op_get(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 	struct str wanted = record_key(kv, key), k, v;
 	bool found =
 	    c->ops->seek(c, wanted, &k, &v) && str_eq(k, wanted) && v.len;
+	bool removed = found && str_eq(v, ST_BUFFERED_REMOVAL);
 
-	if (found)
+	if (found && !removed)
 		*val = str_skip(joined(kv, &kv->buffered.found, STR(""), v), 1);
 	c->ops->close(c);
-	return found || kv->ops->get(kv, f, key, val);
+	return found ? !removed : kv->ops->get(kv, f, key, val);
 }
 
 static void
@@ -73,14 +74,22 @@ op_put(struct kv *kv, enum kv_file f, struct str key, struct str val)
 	}
 }
 
-/* A concurrent merge of the entry deletes the same record. So one of the two
+/* A concurrent merge of the entry changes the same record. So one of the two
  * jobs meets a conflict, and the entry cannot come back. */
 static void
 op_del(struct kv *kv, enum kv_file f, struct str key)
 {
-	kv->buffered.writes++;
+	struct st_buffer_job *j = &kv->buffered;
+	struct str record = record_key(kv, key);
+
+	j->writes++;
+	if (j->diverts && j->removes) {
+		kv->ops->put(kv, KV_META, record, ST_BUFFERED_REMOVAL);
+		j->added += record.len + ST_BUFFERED_REMOVAL.len;
+		return;
+	}
 	if (!mutate("buffered_entry_kept"))
-		kv->ops->del(kv, KV_META, record_key(kv, key));
+		kv->ops->del(kv, KV_META, record);
 	kv->ops->del(kv, f, key);
 }
 
@@ -182,14 +191,31 @@ buffer_is_next(const struct st_union_cursor *c)
 	return c->forward ? order <= 0 : order >= 0;
 }
 
-/* The buffered side waits at a stop until the stored side has reached it. */
+/* Passes the stops and removals that come next, and the entries that those
+ * removals hide. The buffered side waits at each until the stored side has
+ * reached it. */
+static void
+pass_markers(struct st_union_cursor *c)
+{
+	while (buffer_is_next(c)) {
+		bool removal = str_eq(c->buffered.value, ST_BUFFERED_REMOVAL);
+
+		if (c->buffered.value.len && !removal)
+			return;
+		if (removal && c->stored.valid &&
+		    str_eq(c->stored.key, c->buffered.key) &&
+		    !mutate("removed_entry_shown"))
+			step(c, &c->stored);
+		step(c, &c->buffered);
+	}
+}
+
 static bool
 choose(struct st_union_cursor *c, struct str *k, struct str *v)
 {
 	const struct side *s;
 
-	while (!c->buffered.value.len && buffer_is_next(c))
-		step(c, &c->buffered);
+	pass_markers(c);
 	s = buffer_is_next(c) ? &c->buffered : &c->stored;
 	if (!s->valid || kv_failed(c->base.kv))
 		return false;

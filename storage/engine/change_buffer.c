@@ -39,6 +39,7 @@ struct st_change_buffer {
 	_Atomic uint64_t epoch;
 	_Atomic uint32_t batch_min;
 	_Atomic uint64_t limit;
+	_Atomic bool takes_removals;
 	_Atomic uint64_t added, merged; /* bytes; merged <= added */
 	_Atomic int retrying;
 	_Atomic uint64_t bulk_until; /* `added` after the last bulk job */
@@ -76,6 +77,12 @@ st_change_buffer_configure(
 {
 	atomic_store(&b->limit, bytes);
 	atomic_store(&b->batch_min, entries);
+}
+
+void
+st_change_buffer_allow_removals(struct st_change_buffer *b)
+{
+	atomic_store(&b->takes_removals, true);
 }
 
 uint64_t
@@ -237,6 +244,7 @@ st_entry_batch_step(struct st_entry_batch *x)
 	x->measures = x->measures && !misses_cache(x);
 	j->diverts = !x->measures && size_of(j->buffer) + j->added <
 					 2 * atomic_load(&j->buffer->limit);
+	j->removes = atomic_load(&j->buffer->takes_removals);
 	j->is_bulk |= j->diverts;
 	if (j->diverts && !j->joined)
 		join(x->kv);
@@ -319,8 +327,12 @@ merge_record(struct kv *kv, struct merge *m, struct str key, struct str value)
 	buf_str(&m->last, key);
 	key = buf_view(&m->last);
 	if (value.len) {
-		kv->ops->put(kv, KV_INDEX,
-		    str_skip(key, ST_BUFFERED_PREFIX.len), str_skip(value, 1));
+		struct str entry = str_skip(key, ST_BUFFERED_PREFIX.len);
+
+		if (!str_eq(value, ST_BUFFERED_REMOVAL))
+			kv->ops->put(kv, KV_INDEX, entry, str_skip(value, 1));
+		else if (!mutate("removal_not_merged"))
+			kv->ops->del(kv, KV_INDEX, entry);
 		m->entries++;
 		m->bytes += key.len + value.len;
 	}

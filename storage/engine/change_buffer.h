@@ -1,27 +1,29 @@
 /* The change buffer of KV_INDEX (doc/internals/change-buffer.md).
  *
- * A job whose new index entries miss the cache stores them side by side in
+ * A job whose index entries miss the cache stores their changes side by side in
  * KV_META instead. Later jobs merge them into KV_INDEX in key order, so the
  * entries of many jobs share the reading and writing of a page.
  *
  *   'i' 0                    -> nothing: the lower guard
- *   'i' 1, key in KV_INDEX   -> format 1, its value; or nothing: a stop
+ *   'i' 1, key in KV_INDEX   -> 1, its value; 2: a removal; or nothing: a stop
  *   'i' 2                    -> nothing: the upper guard
  *
  * The engine steps over deleted keys one by one. Guards and stops only keep
  * such a walk short.
  *
- * kv.c shows each job the union of both places, in which a buffered entry hides
- * a stored one. A merge moves an entry within one engine transaction. So no
- * code above kv.c can tell where an entry is, even after a crash. */
+ * kv.c shows each job the union of both places, in which a buffered entry or
+ * removal hides a stored entry. A merge moves an entry within one engine
+ * transaction. So no code above kv.c can tell where an entry is, even after a
+ * crash. */
 #ifndef STORAGE_ENGINE_CHANGE_BUFFER_H
 #define STORAGE_ENGINE_CHANGE_BUFFER_H
 
 #include "base/buf.h"
 #include "base/engine.h"
 
-#define ST_BUFFERED_PREFIX STR("i\1")
-#define ST_BUFFERED_FORMAT 1
+#define ST_BUFFERED_PREFIX  STR("i\1")
+#define ST_BUFFERED_FORMAT  1
+#define ST_BUFFERED_REMOVAL STR("\2")
 
 /* The state of one attempt of a job, in struct kv. All zero: no buffer. */
 struct st_buffer_job {
@@ -29,6 +31,7 @@ struct st_buffer_job {
 	bool visible;        /* its snapshot may have buffered entries */
 	bool joined;         /* it counts as a writer of the buffer */
 	bool diverts;        /* its puts go to the buffer */
+	bool removes : 1;    /* while it diverts, its deletions do too */
 	bool is_bulk : 1;    /* it has buffered a large batch */
 	bool has_waited : 1; /* for the page of a sample */
 	uint32_t walks;      /* its open cursors on KV_INDEX */
@@ -86,6 +89,8 @@ void st_change_buffer_prefetch(struct kv *kv, struct str entry, bool removal);
  * batches fill it, and takes nothing beyond twice as many. */
 void st_change_buffer_configure(
     struct st_change_buffer *b, uint32_t entries, uint64_t bytes);
+/* From now on, batches that measure may also buffer their deletions. */
+void st_change_buffer_allow_removals(struct st_change_buffer *b);
 /* Whether it may have entries or stops. */
 bool st_change_buffer_is_used(const struct st_change_buffer *b);
 bool st_change_buffer_is_full(const struct st_change_buffer *b);

@@ -13,13 +13,15 @@
 void
 st_merger_configure(struct st_node *n)
 {
+	struct st_change_buffer *b =
+	    n->engine ? n->engine->change_buffer : NULL;
 	uint64_t bytes = n->conf.cache_bytes / CACHE_SHARE;
 
-	if (n->engine && n->engine->change_buffer &&
-	    st_catalog_has_level(n, CL_FEATURE_CHANGE_BUFFER))
-		st_change_buffer_configure(n->engine->change_buffer,
-		    n->conf.buffered_batch,
+	if (b && st_catalog_has_level(n, CL_FEATURE_CHANGE_BUFFER))
+		st_change_buffer_configure(b, n->conf.buffered_batch,
 		    bytes < BYTES_MAX ? bytes : BYTES_MAX);
+	if (b && st_catalog_has_level(n, CL_FEATURE_BUFFERED_REMOVALS))
+		st_change_buffer_allow_removals(b);
 }
 
 /* During a load the buffer stays nearly full, so that as many entries as

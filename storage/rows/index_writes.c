@@ -92,7 +92,8 @@ st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 		else
 			st_change_buffer_route(kv, x->key, !is_put(x));
 		while (!batch.measures && kv_look_ahead(kv, &ahead, i, w->n))
-			if (!kv->buffered.diverts || !is_put(&w->list[ahead]))
+			if (!kv->buffered.diverts ||
+			    !(kv->buffered.removes || is_put(&w->list[ahead])))
 				kv_prefetch(kv, KV_INDEX, w->list[ahead].key);
 		/* The keys lie in memory in the order of their rows. */
 		if (i + 1 < w->n)

@@ -46,7 +46,7 @@ merge_all(struct rig *r)
 	st_change_buffer_release(b);
 }
 
-/* As kv_put in a batch that has missed the cache. */
+/* As kv_put in a batch that has missed the cache; as kv_del without a value. */
 static void
 put_cold(struct kv *kv, struct str key, struct str value)
 {
@@ -54,7 +54,10 @@ put_cold(struct kv *kv, struct str key, struct str value)
 
 	batch.measures = false;
 	st_entry_batch_step(&batch);
-	kv_put(kv, KV_INDEX, key, value);
+	if (value.len)
+		kv_put(kv, KV_INDEX, key, value);
+	else
+		kv_del(kv, KV_INDEX, key);
 	st_entry_batch_end(&batch);
 }
 
@@ -134,13 +137,15 @@ change_key(struct kv *kv, struct writer *w, uint32_t n)
 	struct key room, end;
 	struct str key = key_of(&room, w->index, n);
 
-	*value = kind < 4 ? 0 : draw(&w->now.random) + 1;
+	*value = kind < 5 ? 0 : draw(&w->now.random) + 1;
 	if (kind == 0 && n + 5 <= KEYS) {
 		kv_del_range(kv, KV_INDEX, key, key_of(&end, w->index, n + 5));
 		memset(value, 0, 5 * sizeof *value);
-	} else if (!*value) {
+	} else if (kind < 2) {
 		kv_del(kv, KV_INDEX, key);
-	} else if (kind < 7) {
+	} else if (!*value) {
+		put_cold(kv, key, STR_NONE);
+	} else if (kind < 8) {
 		kv_put(kv, KV_INDEX, key, str_of(value, sizeof *value));
 	} else {
 		put_cold(kv, key, str_of(value, sizeof *value));
@@ -214,6 +219,7 @@ write_and_merge(struct rig *r)
 	struct st_change_buffer *b = r->engine->change_buffer;
 
 	st_change_buffer_configure(b, 1, 12u << 10);
+	st_change_buffer_allow_removals(b);
 	for (running = 0; running < WRITERS; running++)
 		fiber_spawn(r->world, "writer", FIBER_STACK_NODE, writer_fiber,
 		    &writers[running]);
@@ -286,12 +292,18 @@ put_golden(struct kv *kv, void *arg)
 }
 
 static void
-find_golden(struct kv *kv, void *arg)
+remove_golden(struct kv *kv, void *arg)
+{
+	(void)arg;
+	put_cold(kv, STR("key"), STR_NONE);
+}
+
+static void
+find_golden(struct kv *kv, void *absent)
 {
 	struct str value;
 
-	(void)arg;
-	CHECK(kv_get(kv, KV_INDEX, STR("key"), &value));
+	CHECK(kv_get(kv, KV_INDEX, STR("key"), &value) == !absent);
 }
 
 static void
@@ -328,6 +340,25 @@ store_golden(struct rig *r)
 }
 
 static void
+remove_stored_golden(struct rig *r)
+{
+	st_change_buffer_configure(r->engine->change_buffer, 1, 1000);
+	engine_run(r->engine, 1, ENGINE_WRITE, remove_golden, NULL);
+	CHECK(file_is(r, KV_INDEX, STR("")));
+	engine_run(r->engine, 1, ENGINE_WRITE, put_golden, NULL);
+	merge_all(r);
+	st_change_buffer_allow_removals(r->engine->change_buffer);
+	engine_run(r->engine, 1, ENGINE_WRITE, remove_golden, NULL);
+	CHECK(file_is(r, KV_META, STR("\2i\0\0\5i\1key\1\2\2i\2\0")));
+	CHECK(file_is(r, KV_INDEX, STR("\3key\5value")));
+	rig_close(r);
+	rig_open(r);
+	engine_run(r->engine, 1, ENGINE_READ, find_golden, r);
+	merge_all(r);
+	CHECK(file_is(r, KV_INDEX, STR("")));
+}
+
+static void
 records_are_stored_only_once_allowed(void)
 {
 	struct rig r;
@@ -335,6 +366,7 @@ records_are_stored_only_once_allowed(void)
 	rig_start(&r, RIG_MEM);
 	rig_open(&r);
 	rig_run(&r, store_golden);
+	rig_run(&r, remove_stored_golden);
 	rig_stop(&r);
 }
 
@@ -342,6 +374,7 @@ records_are_stored_only_once_allowed(void)
 
 struct load {
 	uint32_t first, stride;
+	bool removes;
 };
 
 static void
@@ -352,13 +385,17 @@ load_job(struct kv *kv, void *arg)
 	uint64_t random = l->first;
 	uint32_t value[16];
 	struct key room;
+	struct str key;
 
 	for (uint32_t i = 0; i < BATCH_ENTRIES; i++) {
 		for (size_t k = 0; k < sizeof value / sizeof *value; k++)
 			value[k] = draw(&random);
 		st_entry_batch_step(&batch);
-		kv_put(kv, KV_INDEX, key_of(&room, 1, l->first + i * l->stride),
-		    str_of(value, sizeof value));
+		key = key_of(&room, 1, l->first + i * l->stride);
+		if (l->removes)
+			kv_del(kv, KV_INDEX, key);
+		else
+			kv_put(kv, KV_INDEX, key, str_of(value, sizeof value));
 	}
 	st_entry_batch_end(&batch);
 }
@@ -376,27 +413,35 @@ bytes_read_by_process(void)
 
 /* The index has about 75 bytes for each entry. Each batch spans all of it. */
 static void
-load_scattered(struct rig *r)
+write_scattered(struct rig *r, bool removes)
 {
-	struct st_change_buffer *b = r->engine->change_buffer;
 	const uint32_t stride = 2 * STORED_ENTRIES / BATCH_ENTRIES;
-	uint64_t read, retries;
+	uint64_t read = bytes_read_by_process();
+	uint64_t retries = (uint64_t)metric_total(M_ENGINE_RETRIES);
 
-	st_change_buffer_configure(b, BATCH_ENTRIES, r->conf.cache_bytes / 8);
-	for (uint32_t n = 0; n < STORED_ENTRIES; n += BATCH_ENTRIES)
-		engine_run(r->engine, 1, ENGINE_WRITE, load_job,
-		    &(struct load){2 * n, 2});
-	merge_all(r);
-	CHECK(st_change_buffer_added(b) < STORED_ENTRIES);
-	read = bytes_read_by_process();
-	retries = (uint64_t)metric_total(M_ENGINE_RETRIES);
 	for (uint32_t n = 0; n < LOADED_ENTRIES / BATCH_ENTRIES; n++)
 		engine_run(r->engine, 1, ENGINE_WRITE, load_job,
-		    &(struct load){n * 382 % stride + 1, stride});
+		    &(struct load){n * 382 % stride + 1, stride, removes});
 	merge_all(r);
 	read = bytes_read_by_process() - read;
 	CHECK(read < 2 * 75 * STORED_ENTRIES);
 	CHECK((uint64_t)metric_total(M_ENGINE_RETRIES) == retries);
+}
+
+static void
+load_scattered(struct rig *r)
+{
+	struct st_change_buffer *b = r->engine->change_buffer;
+
+	st_change_buffer_configure(b, BATCH_ENTRIES, r->conf.cache_bytes / 8);
+	st_change_buffer_allow_removals(b);
+	for (uint32_t n = 0; n < STORED_ENTRIES; n += BATCH_ENTRIES)
+		engine_run(r->engine, 1, ENGINE_WRITE, load_job,
+		    &(struct load){2 * n, 2, false});
+	merge_all(r);
+	CHECK(st_change_buffer_added(b) < STORED_ENTRIES);
+	write_scattered(r, false);
+	write_scattered(r, true);
 }
 
 static void

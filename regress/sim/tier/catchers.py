@@ -25,7 +25,8 @@ def varied(seed: str, steps: int) -> str:
 @functools.cache
 def assertions() -> dict[str, str]:
     """The assertion that each mutant in a README's table of invariants must trip."""
-    text = "".join(path.read_text() for path in TOP.glob("storage/*/README.md"))
+    readmes = [TOP / "raft/README.md", *TOP.glob("storage/*/README.md")]
+    text = "".join(path.read_text() for path in readmes)
     rows = re.findall(r"^\|.*\| `(\w+)` \| `(\w+)` \|$", text, re.M)
     return {mutant: assertion for assertion, mutant in rows}
 

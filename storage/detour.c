@@ -3,6 +3,7 @@
 #include "cluster/detour.h"
 #include "storage/raft/link.h"
 #include "storage/runtime/callback.h"
+#include "storage/runtime/introduction.h"
 #include "storage/runtime/peer.h"
 
 /* A node forwards only to a member that replies to it directly, or calls it
@@ -14,7 +15,7 @@ direct_link(struct st_node *n, struct str addr)
 	{
 		struct st_link *l = LIST_ENTRY(at, struct st_link, link);
 
-		if (str_eq(st_link_addr(n, l->member), addr) &&
+		if (str_eq(st_member_addr(n, l->member), addr) &&
 		    !l->beat_failed && st_link_is_recent(n, l->outbound_us) &&
 		    !st_peer_via(n, addr))
 			return l;

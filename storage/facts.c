@@ -2,11 +2,11 @@
 
 #include "base/metrics.h"
 #include "storage/placement/move.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/group.h"
 #include "storage/raft/link.h"
 #include "storage/raft/sickness.h"
 #include "storage/read/read.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 
 #define PAGE_GROUPS 1024u

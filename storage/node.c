@@ -1,7 +1,7 @@
 #include "storage/id_reuse.h"
+#include "storage/member/time_sync.h"
 #include "storage/placement/census.h"
 #include "storage/prune.h"
-#include "storage/raft/time_sync.h"
 #include "storage/raft/torn.h"
 #include "storage/repair/founding.h"
 #include "storage/rows/history.h"
@@ -16,9 +16,11 @@
 #include "cluster/token.h"
 #include "cluster/zones.h"
 #include "expr/text/locale.h"
+#include "storage/facts.h"
 #include "storage/index/build.h"
 #include "storage/index/fill.h"
 #include "storage/member/bootstrap.h"
+#include "storage/member/catalog.h"
 #include "storage/member/invite.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
@@ -30,6 +32,7 @@
 #include "storage/placement/adopt.h"
 #include "storage/placement/balance.h"
 #include "storage/placement/grow.h"
+#include "storage/placement/handover.h"
 #include "storage/placement/leave.h"
 #include "storage/placement/merge.h"
 #include "storage/placement/move.h"
@@ -37,7 +40,6 @@
 #include "storage/placement/self_repair.h"
 #include "storage/placement/shard_driver.h"
 #include "storage/placement/split.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
@@ -63,14 +65,17 @@
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
 #include "storage/serve.h"
+#include "storage/serving/adopted.h"
 #include "storage/settings.h"
 #include "storage/sweep.h"
 #include "storage/tasks.h"
 #include "storage/txn/barrier_recovery.h"
 #include "storage/txn/draw.h"
+#include "storage/txn/journal.h"
 #include "storage/txn/lock_transfer.h"
 #include "storage/txn/lockmgr.h"
 #include "storage/txn/rowlocks.h"
+#include "storage/txn/warm.h"
 
 /* How long a stopping node keeps groups that other nodes can lead. */
 #define YIELD_US         200000u
@@ -464,7 +469,30 @@ init_node(struct st_node *n)
 static const struct st_hooks hooks = {
     .serve = st_serve,
     .stop = st_node_stop,
+    .catalog_loaded = st_catalog_rebuild,
+    .loaded = st_resync_resume,
+    .inherit_locks = st_lock_transfer_inherit,
+    .stepped_down = st_journal_drop,
+    .prepare_frame = st_adopted_prepare,
+    .may_append = st_adopted_follow,
+    .want_snapshot = st_resync_want,
+    .answered = st_resync_wanted,
+    .witness_may_apply = st_witness_may_apply,
+    .warm = st_warm_entries,
+    .plan_handover = st_handover_plan,
+    .is_frozen = st_handover_froze,
+    .start_handover = st_handover_start,
+    .indexes_cleared = st_fill_note_cleared,
+    .applied = st_journal_add,
+    .wake_backfills = st_fill_wake,
+    .handover_started = st_handover_started,
+    .catalog_applied = st_catalog_applied,
+    .clocks_heard = st_time_heard,
+    .sync_time = st_time_sync,
+    .measure = st_facts_measure,
     .read_locked = st_read_locked,
+    .get_catalog = st_catalog_get,
+    .retire_groups = st_retire_groups,
 };
 
 struct st_node *

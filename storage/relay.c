@@ -5,9 +5,9 @@
 #include "base/probe.h"
 #include "cluster/ddl.h"
 #include "cluster/leases.h"
-#include "storage/raft/catalog.h"
-#include "storage/raft/serving.h"
 #include "storage/relay_gates.h"
+#include "storage/runtime/catalog.h"
+#include "storage/serving/serving.h"
 #include "storage/txn/propose.h"
 
 /* A worker leaves the roster this long after its connection was closed. */

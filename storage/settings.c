@@ -9,7 +9,7 @@
 #include "cluster/retention.h"
 #include "storage/engine/files.h"
 #include "storage/engine/sizing.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/node_int.h"
 #include "storage/task/resident.h"

@@ -147,8 +147,8 @@ def a_readme_says_what_its_folder_may_call() -> None:
     with tempfile.TemporaryDirectory() as name:
         top = Path(name)
         readme = top / "storage/rows/README.md"
-        right = ("# Rows\n\nThis folder may call `base/`, `cluster/`, `expr/` and in "
-                 "`storage/` only `engine/` and `state/`.\n\n## Invariants\n")
+        right = ("# Rows\n\nThis folder may call `base/`, `raft/`, `cluster/`, `expr/` "
+                 "and in `storage/` only `engine/` and\n`state/`.\n\n## Invariants\n")
         make_tree(top, {"storage/rows/a.h": ""})
         for wrong in "# Rows\n\n## Invariants\n", right.replace("state", "txn"):
             readme.write_text(wrong)

@@ -3,9 +3,9 @@
 #include <inttypes.h>
 
 #include "regress/sim/replicas.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/group.h"
+#include "storage/runtime/catalog.h"
 #include "storage/txn/rowlocks.h"
 
 struct rest {

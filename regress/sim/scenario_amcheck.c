@@ -5,7 +5,7 @@
 #include "cluster/row.h"
 #include "expr/type.h"
 #include "regress/sim/scenarios.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 
 #define KEYS     24u
 #define PAUSE_US 200000u

@@ -11,8 +11,8 @@
 #include "regress/sim/replicas.h"
 #include "regress/sim/rows.h"
 #include "regress/sim/scenarios.h"
-#include "storage/raft/catalog.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
 
 #define SECOND   1000000ull
 #define STEP_US  (2 * SECOND)

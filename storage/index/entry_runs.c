@@ -1,8 +1,8 @@
 #include "storage/index/entry_runs.h"
 
-#include "storage/raft/catalog.h"
 #include "storage/rows/history_int.h"
 #include "storage/rows/history_merge.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/holds.h"
 
 /* The sweeper has other work too. */

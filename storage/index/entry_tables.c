@@ -9,9 +9,9 @@
 #include "storage/index/build.h"
 #include "storage/placement/grow.h"
 #include "storage/placement/rounds.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
-#include "storage/raft/entry_fence.h"
+#include "storage/runtime/catalog.h"
+#include "storage/serving/entry_fence.h"
 #include "storage/txn/propose.h"
 
 /* The shards of a table stay in place during a build, so few run at a time. */

@@ -12,11 +12,9 @@
 #include "expr/extension/vector/code.h"
 #include "storage/index/fill_slice.h"
 #include "storage/index/folding.h"
+#include "storage/index/index_health.h"
 #include "storage/index/old_entries.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
-#include "storage/raft/index_health.h"
-#include "storage/raft/merger.h"
 #include "storage/raft/pace.h"
 #include "storage/rows/derive.h"
 #include "storage/rows/folded.h"
@@ -24,7 +22,9 @@
 #include "storage/rows/index_cost.h"
 #include "storage/rows/remains.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
+#include "storage/runtime/merger.h"
 #include "storage/runtime/yield.h"
 
 #define SLICE_ROWS 500u
@@ -893,8 +893,10 @@ resume(struct st_group *g, uint32_t index, bool awaited)
 	(void)st_resident_add(g->node, ST_LOCAL_BACKFILL, index, awaited);
 }
 
-void
-st_fill_note_cleared(struct st_group *g, uint32_t index)
+/* Resumes the backfill after a job of the group's lane has written the state
+ * ST_INDEX_CLEAR. It does not yield. */
+static void
+note_cleared(struct st_group *g, uint32_t index)
 {
 	const struct cl_index *def =
 	    cl_catalog_index(g->node->catalog.snap, index);
@@ -916,7 +918,7 @@ st_fill_again(struct st_group *g, uint32_t index)
 		x.splits_off = (uint16_t)p->n_slots;
 	engine_run(
 	    n->engine, st_group_lane(g->gid), ENGINE_WRITE, again_job, &x);
-	st_fill_note_cleared(g, index);
+	note_cleared(g, index);
 	st_scratch_free(scratch);
 }
 
@@ -1165,4 +1167,12 @@ st_fill_sweep(struct st_node *n, struct arena *a)
 	n->fill.announced_leads = leads;
 	n->fill.announced_version = done ? cl_catalog_version(c) : since;
 	retry_indexes(n, a, c);
+}
+
+void
+st_fill_note_cleared(struct st_group *g, const uint32_t *indexes, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		note_cleared(g, indexes[i]);
+	st_index_health_check(g->node);
 }

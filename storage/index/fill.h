@@ -42,9 +42,6 @@ bool st_fill_is_in_transit(
 /* Rebuilds the public indexes that have failed in any replica of this node.
  * Yields. */
 void st_fill_retry_failed(struct st_node *n, struct arena *a);
-/* Resumes the backfill after a job of the group's lane has written the state
- * ST_INDEX_CLEAR. It does not yield. */
-void st_fill_note_cleared(struct st_group *g, uint32_t index);
 /* In a fiber, periodically. A group that a split has made has no schema
  * versions in its log. Its replicas need them for their backfills, so its
  * leader appends them. Indexes are rebuilt if they have exceeded a limit, or
@@ -53,5 +50,9 @@ void st_fill_sweep(struct st_node *n, struct arena *a);
 /* In a fiber. A read has found the index incomplete, so the backfill reads the
  * group's record again and does not wait for housekeeping. */
 void st_fill_demand(struct st_group *g, const struct cl_index *def);
+/* In a fiber: an apply has left these indexes to a new backfill, or has put one
+ * out of use. */
+void st_fill_note_cleared(
+    struct st_group *g, const uint32_t *indexes, uint32_t n);
 
 #endif

@@ -6,11 +6,11 @@
 
 #include "cluster/row.h"
 #include "expr/index_cover.h"
-#include "storage/raft/catalog.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/index_cost.h"
 #include "storage/rows/index_terms.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
 
 #define TOKEN_BYTES 8u
 /* A window has at most as many entries as this number of full parts. */

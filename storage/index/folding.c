@@ -4,12 +4,12 @@
 #include "base/probe.h"
 #include "cluster/catalog_link.h"
 #include "cluster/entry_table.h"
-#include "storage/raft/catalog.h"
+#include "storage/index/index_health.h"
 #include "storage/raft/group.h"
-#include "storage/raft/index_health.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/folded.h"
 #include "storage/rows/index.h"
+#include "storage/runtime/catalog.h"
 
 #define INDEXES_PER_SWEEP 64u
 /* A step reads this fraction of a Raft snapshot's page. */

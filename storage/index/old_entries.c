@@ -1,7 +1,7 @@
 #include "storage/index/old_entries.h"
 
-#include "storage/raft/catalog.h"
 #include "storage/rows/history_copy.h"
+#include "storage/runtime/catalog.h"
 
 struct step {
 	struct st_history_range range;

@@ -1,10 +1,10 @@
 #include "storage/index/progress.h"
 
 #include "cluster/entry_table.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/group.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/index.h"
+#include "storage/runtime/catalog.h"
 #include "storage/task/resident.h"
 
 struct progress {

@@ -9,7 +9,7 @@
 #include "expr/table.h"
 #include "storage/index/fill.h"
 #include "storage/index/unique_sort.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/yield.h"
 #include "storage/state/txns.h"
 #include "storage/txn/settle.h"

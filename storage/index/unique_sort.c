@@ -7,7 +7,7 @@
 #include "storage/index/unique_sort.h"
 
 #include "base/mutate.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 
 struct origin {
 	cl_stamp stamp;

@@ -1,8 +1,8 @@
 #include "storage/member/invite.h"
 
 #include "base/log.h"
+#include "storage/member/catalog.h"
 #include "storage/member/join.h"
-#include "storage/raft/catalog.h"
 #include "storage/runtime/peer.h"
 
 /* It answers when it has joined, or knows that it cannot. */

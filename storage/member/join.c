@@ -12,18 +12,18 @@
 #include "expr/text/locale.h"
 #include "expr/upgrade/convert.h"
 #include "storage/member/bootstrap.h"
+#include "storage/member/catalog.h"
 #include "storage/member/seeds.h"
 #include "storage/member/successor.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
-#include "storage/raft/silenced.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/identity.h"
 #include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
+#include "storage/runtime/liveness.h"
 #include "storage/runtime/peer.h"
 #include "storage/runtime/record.h"
 #include "storage/txn/propose.h"
@@ -135,7 +135,7 @@ propose(struct st_node *n, struct arena *a, struct cl_propose *m,
 		if (own && propose_to(n, a, STR(""), m, out))
 			return NULL;
 		if (own && out->leader &&
-		    (addr = st_link_addr(n, out->leader)).len &&
+		    (addr = st_member_addr(n, out->leader)).len &&
 		    propose_to(n, a, addr, m, out))
 			return NULL;
 		while ((addr = str_next_item(&list)).len && !stopping(n))
@@ -462,7 +462,7 @@ check_join(struct st_node *n, struct arena *a, const struct cl_join *m)
 		world_mono_us(n->world) + FRESH_US, &why)) {
 		struct str list = st_catalog_addrs(n, a), addr;
 
-		addr = why.leader ? st_link_addr(n, why.leader)
+		addr = why.leader ? st_member_addr(n, why.leader)
 				  : str_next_item(&list);
 		e = ERR(a, ERRCODE_CANNOT_CONNECT_NOW,
 		    "this node is not the catalog's leader");
@@ -773,7 +773,7 @@ st_catalog_fresh(struct st_node *n, struct arena *a, bool may_ask)
 	/* This node may be the one to stand, as far as it knows; others may
 	 * know better. */
 	t.member = why.leader == n->id.member ? 0 : why.leader;
-	t.addr = t.member ? st_link_addr(n, t.member) : STR("");
+	t.addr = t.member ? st_member_addr(n, t.member) : STR("");
 	if (!may_ask)
 		return t.addr.len ? err_detail(e, "%.*s", STR_FMT(t.addr)) : e;
 	if (t.addr.len && !st_link_silenced(n, t.member) &&

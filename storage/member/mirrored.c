@@ -4,9 +4,9 @@
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
 #include "storage/member/witness.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 #include "storage/runtime/record.h"
 #include "storage/state/txns.h"
@@ -53,7 +53,7 @@ let_go(struct st_node *n)
 	n->mirrored.writing++;
 	if (write_doubt(n)) {
 		n->mirrored.holds = false;
-		st_witness_applied(n);
+		st_groups_resume_held(n);
 	}
 	n->mirrored.writing--;
 }
@@ -437,7 +437,7 @@ look(struct st_node *n)
 	cl_stamp now = time_to_name(n);
 
 	/* A group may wait for one that was only loaded since. */
-	st_witness_applied(n);
+	st_groups_resume_held(n);
 	if (!n->catalog.followed || n->n_incomplete || n->clock.wrong ||
 	    !n->clock.time.settled || m->writing)
 		return;

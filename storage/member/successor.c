@@ -8,10 +8,10 @@
 #include "cluster/succession.h"
 #include "storage/engine/damage.h"
 #include "storage/member/join.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/replicate.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
 

@@ -4,28 +4,13 @@
 #include "cluster/adoption.h"
 #include "cluster/object_ids.h"
 #include "storage/member/mirrored.h"
-#include "storage/raft/adopted.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/replicate.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/record.h"
+#include "storage/serving/adopted.h"
 #include "storage/state/txns.h"
 
 /* ---- at leaders ---- */
-
-void
-st_witness_feed(struct st_group *g)
-{
-	uint32_t ids[CL_WITNESSES_MAX], n = 0;
-	const struct cl_object *o;
-	size_t at = 0;
-
-	while (n < CL_WITNESSES_MAX &&
-	       (o = cl_each(g->node->catalog.snap, CL_MEMBER, &at)))
-		if (o->u.member.witness && !o->u.member.leaves &&
-		    o->id != g->node->id.member)
-			ids[n++] = o->id;
-	st_replicate_witnesses(g, ids, n);
-}
 
 bool
 st_witness_is_there(const struct cl_catalog *c)
@@ -464,19 +449,6 @@ st_witness_may_apply(struct st_group *g, uint64_t upto)
 		return i - 1;
 	}
 	return upto;
-}
-
-void
-st_witness_applied(struct st_node *n)
-{
-	struct list held;
-	struct list *at;
-
-	list_init(&held);
-	while ((at = list_pop(&n->held)))
-		list_push(&held, at);
-	while ((at = list_pop(&held)))
-		st_group_committed(LIST_ENTRY(at, struct st_group, held));
 }
 
 /* ---- at a start ---- */

@@ -15,10 +15,6 @@
 
 #include "storage/raft/group.h"
 
-/* At a leader: all witnesses get the group's entries, and nobody else who is
- * none any more. */
-void st_witness_feed(struct st_group *g);
-
 /* The catalog as this node goes by it: a witness has no rows of tables that are
  * not for it. Takes over the reference, gives one.
  * `previous` is its last view, or NULL. */
@@ -45,8 +41,6 @@ bool st_witness_misses_arrival(
 /* At a witness: entries up to which index, at most `upto`, may be applied? If
  * not all, the group is looked at again once others have applied more. */
 uint64_t st_witness_may_apply(struct st_group *g, uint64_t upto);
-/* Some group has applied entries. */
-void st_witness_applied(struct st_node *n);
 
 /* At a start, with a catalog: a witness mirrors the same databases as ever,
  * since of others it lacks the older rows. 55000 if it is told otherwise. */

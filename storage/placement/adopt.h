@@ -5,7 +5,8 @@
  *
  * The catalog leader drives it. The leaders of the source groups freeze the
  * rows, the leaders of the target groups each commit an Adopt entry, and the
- * catalog then records the arrival. raft/adopted.h has the replicas' rules. */
+ * catalog then records the arrival. serving/adopted.h has the replicas' rules.
+ */
 #ifndef STORAGE_PLACEMENT_ADOPT_H
 #define STORAGE_PLACEMENT_ADOPT_H
 

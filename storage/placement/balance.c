@@ -4,8 +4,8 @@
 #include "base/mutate.h"
 #include "cluster/ddl.h"
 #include "storage/placement/rounds.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/catalog.h"
 #include "storage/txn/propose.h"
 
 /* Between two looks. */

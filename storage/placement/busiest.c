@@ -2,7 +2,7 @@
 
 #include "base/metrics.h"
 #include "cluster/shard_survey.h"
-#include "storage/raft/key_samples.h"
+#include "storage/serving/key_samples.h"
 
 struct ranking {
 	struct metric_ranked *items;

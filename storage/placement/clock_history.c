@@ -3,7 +3,7 @@
 #include "base/log.h"
 #include "cluster/ddl.h"
 #include "storage/placement/rounds.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 #include "storage/txn/propose.h"
 
 /* A node's downtime is a step too, and a restart is not worth a record. */

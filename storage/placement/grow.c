@@ -8,13 +8,13 @@
 #include "storage/placement/rounds.h"
 #include "storage/placement/shard_driver.h"
 #include "storage/placement/shard_stats.h"
-#include "storage/raft/catalog.h"
-#include "storage/raft/demand.h"
-#include "storage/raft/key_samples.h"
 #include "storage/raft/link.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
+#include "storage/serving/demand.h"
+#include "storage/serving/key_samples.h"
 #include "storage/txn/propose.h"
 
 #define LOOK_US 1000000u

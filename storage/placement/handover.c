@@ -5,14 +5,14 @@
 #include "cluster/adoption.h"
 #include "cluster/catalog_link.h"
 #include "storage/placement/leave.h"
-#include "storage/raft/adopted.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/rows/index.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
+#include "storage/serving/adopted.h"
 #include "storage/txn/lock_transfer.h"
 
 /* Time for the replicas that are up to apply the fence, or to answer. */
@@ -125,8 +125,10 @@ has_arrived(const struct cl_catalog *c, const struct st_handover *h)
 			 !mutate("split_started_after_arrival"));
 }
 
-bool
-st_handover_may_start(const struct st_group *g, const struct st_handover *h)
+/* Whether this replica of the old group could start the new one, as far as its
+ * memory tells. */
+static bool
+may_start(const struct st_group *g, const struct st_handover *h)
 {
 	const struct st_group *next =
 	    st_group_find(g->node, h->to.placement, h->to.slot);
@@ -135,6 +137,15 @@ st_handover_may_start(const struct st_group *g, const struct st_handover *h)
 	return h->to.placement != CL_PLACEMENT_CATALOG &&
 	       (st_group_complete(g) || mutate("started_incomplete")) &&
 	       (!next || next->state == ST_GROUP_CLOSED);
+}
+
+struct st_handover *
+st_handover_plan(
+    const struct st_group *g, struct arena *a, const struct st_entry *e)
+{
+	struct st_handover h = st_handover_of(g->node->catalog.snap, g->gid, e);
+
+	return may_start(g, &h) ? arena_dup(a, &h, sizeof h) : NULL;
 }
 
 static void
@@ -276,7 +287,7 @@ start_late(struct st_node *n, const struct st_handover *h)
 	    g && can_start_late(n) && !st_adopted_has_old_fence(g) &&
 		n->catalog.followed &&
 		(!g->resync.running || mutate("started_incomplete")) &&
-		st_handover_may_start(g, h),
+		may_start(g, h),
 	    false, false, false};
 	bool ran = engine_run(n->engine, st_group_lane(h->from),
 		       x.may_start ? ENGINE_WRITE : ENGINE_READ, late_job,

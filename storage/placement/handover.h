@@ -19,12 +19,6 @@ struct st_handover {
 	uint32_t groups; /* with slots, after the split */
 };
 
-static inline bool
-st_entry_is_fence(enum st_entry_kind kind)
-{
-	return kind == ST_ENTRY_LEAVE || kind == ST_ENTRY_SPLIT;
-}
-
 /* The handover of a fence entry in the log of `from`. It starts no group if
  * the catalog is too old to tell the number of one that splits off. */
 struct st_handover st_handover_of(
@@ -32,10 +26,9 @@ struct st_handover st_handover_of(
 
 /* ---- at each replica ---- */
 
-/* Whether this replica of the old group could start the new one, as far as its
- * memory tells. */
-bool st_handover_may_start(
-    const struct st_group *g, const struct st_handover *h);
+/* The handover of a fence, in `a`; NULL if this replica may not start it. */
+struct st_handover *st_handover_plan(
+    const struct st_group *g, struct arena *a, const struct st_entry *e);
 /* In a job of the old group's lane, at or after the fence: starts the new group
  * unless it has state here or has arrived. `at` is the old group's record.
  * Returns whether it did. */

@@ -4,10 +4,10 @@
 #include "cluster/survey.h"
 #include "storage/member/readiness.h"
 #include "storage/placement/grow.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/torn.h"
+#include "storage/runtime/catalog.h"
 
 static void
 list_contacts(struct st_node *n, struct arena *a, struct cl_health *out)

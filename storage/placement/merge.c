@@ -7,10 +7,10 @@
 #include "storage/placement/adopt.h"
 #include "storage/placement/grow.h"
 #include "storage/placement/rounds.h"
-#include "storage/raft/catalog.h"
-#include "storage/raft/demand.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/catalog.h"
+#include "storage/serving/demand.h"
 #include "storage/txn/propose.h"
 
 #define LOOK_US 1000000u

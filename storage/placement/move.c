@@ -8,13 +8,13 @@
 #include "storage/member/join.h"
 #include "storage/member/readiness.h"
 #include "storage/placement/rounds.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/sickness.h"
+#include "storage/runtime/catalog.h"
 #include "storage/txn/propose.h"
 
 #define WAIT_US   1000000u /* for groups to get there, per question */
@@ -205,6 +205,27 @@ is_single_change(const struct st_group *g, const struct st_members *next)
 	return node && !first_without(g, &x, &y) && !first_without(g, &y, &x);
 }
 
+/* In a fiber of the catalog's leader: adds or removes one voter. */
+static void
+propose_voters(struct st_node *n, const struct st_members *next)
+{
+	struct arena *a = arena_new(n->arena, "voters");
+	struct cl_catalog *c = st_catalog_pin(n, a);
+	struct cl_object o = *cl_find(c, CL_PLACEMENT, CL_PLACEMENT_CATALOG);
+	struct cl_slot_map slot = o.u.placement.slots[0];
+	uint32_t *pins = arena_dup(a, next->ids, next->n * sizeof *pins);
+	struct cl_ddl *d = cl_ddl_new(a, c);
+
+	slot.n = (uint8_t)next->n;
+	memcpy(slot.members, next->ids, next->n * sizeof *next->ids);
+	cl_placement_pin(&o.u.placement, pins, next->n);
+	o.u.placement.slots = &slot;
+	cl_ddl_require(d, CL_CLUSTER, 0); /* who is chosen stays a member */
+	cl_ddl_replace(d, &o);
+	(void)st_propose_ddl(n, a, d);
+	arena_free(a);
+}
+
 static bool
 no_change_in_flight(const struct st_group *g)
 {
@@ -231,7 +252,7 @@ change(
 		return;
 	}
 	if (g->gid.placement == CL_PLACEMENT_CATALOG) {
-		st_config_propose(g->node, next);
+		propose_voters(g->node, next);
 		return;
 	}
 	p = st_propose_begin(g, &e);

@@ -2,10 +2,10 @@
 
 #include "cluster/key.h"
 #include "storage/raft/apply.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/link.h"
 #include "storage/rows/view.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
 #include "storage/runtime/peer.h"

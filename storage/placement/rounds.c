@@ -2,9 +2,9 @@
 
 #include "base/mutate.h"
 #include "base/probe.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 
 /* An answer may take so long, after the first. */

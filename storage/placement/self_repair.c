@@ -4,8 +4,8 @@
 #include "cluster/dead_nodes.h"
 #include "storage/placement/health_report.h"
 #include "storage/placement/rounds.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 #include "storage/txn/propose.h"
 

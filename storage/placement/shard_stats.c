@@ -4,11 +4,11 @@
 #include "cluster/chunk.h"
 #include "cluster/family.h"
 #include "cluster/zones.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
-#include "storage/raft/key_samples.h"
 #include "storage/rows/counts.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/dropped.h"
+#include "storage/serving/key_samples.h"
 
 /* A cut for load leaves at least one in so many requests on each side. */
 #define SIDE_SHARE 5u

@@ -8,14 +8,7 @@
 #include "cluster/row.h"
 #include "cluster/shards.h"
 #include "storage/engine/prefetch.h"
-#include "storage/index/fill.h"
-#include "storage/placement/handover.h"
-#include "storage/raft/adopted.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
-#include "storage/raft/index_health.h"
-#include "storage/raft/journal.h"
-#include "storage/raft/merger.h"
 #include "storage/rows/books.h"
 #include "storage/rows/extent.h"
 #include "storage/rows/index_cost.h"
@@ -23,6 +16,8 @@
 #include "storage/rows/slice.h"
 #include "storage/rows/written.h"
 #include "storage/runtime/analyses.h"
+#include "storage/runtime/catalog.h"
+#include "storage/runtime/merger.h"
 #include "storage/state/overtaken.h"
 #include "storage/state/pass.h"
 #include "storage/state/passed.h"
@@ -102,6 +97,7 @@ struct step {
 
 struct job {
 	struct arena *arena; /* a root: the job's while it runs */
+	const struct st_hooks *hooks;
 	struct st_gid gid;
 	const struct cl_catalog *catalog; /* pinned; says which indexes */
 	struct st_written *written;
@@ -119,9 +115,9 @@ struct job {
 	struct st_part *detached; /* from the log by this job; or NULL */
 	struct str detached_key;
 	const struct st_entry *fence; /* the last in its job; or NULL */
-	struct st_handover handover;  /* of the fence */
+	struct st_handover *handover; /* NULL unless it may start a group */
 	struct st_group_record at_fence;
-	bool may_start, started; /* the new group */
+	bool started; /* the new group */
 	/* A Freeze or Adopt that lists ranges, also the last; or NULL. */
 	const struct st_entry *passage;
 	struct st_owned owned; /* before the job */
@@ -243,7 +239,8 @@ keeps_tombstone(struct job *j, struct kv *kv, struct str key)
 	if (j->gone || (mutate("frozen_by_catalog") &&
 			   !cl_catalog_table(j->catalog, j->table)))
 		return false;
-	return left || st_handover_froze(kv, j->arena, j->catalog, j->gid, key);
+	return left ||
+	       j->hooks->is_frozen(kv, j->arena, j->catalog, j->gid, key);
 }
 
 static void
@@ -388,8 +385,8 @@ apply_job(struct kv *kv, void *arg)
 		apply_rows(kv, j);
 	if (!j->with_record)
 		return;
-	j->started = j->may_start && st_handover_start(kv, j->arena, j->catalog,
-					 &j->handover, &j->at_fence);
+	j->started = j->handover && j->hooks->start_handover(kv, j->arena,
+					j->catalog, j->handover, &j->at_fence);
 	if (j->passage)
 		store_ranges(kv, j);
 	if (j->detached)
@@ -499,8 +496,7 @@ collect_ownership(struct st_group *g, struct job *j, const struct st_entry *e,
 		return;
 	j->fence = e;
 	j->at_fence = *r;
-	j->handover = st_handover_of(g->node->catalog.snap, g->gid, e);
-	j->may_start = st_handover_may_start(g, &j->handover);
+	j->handover = j->hooks->plan_handover(g, j->arena, e);
 }
 
 static bool
@@ -834,10 +830,9 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 			return false;
 		fiber_sleep(n->world, world_mono_us(n->world) + FULL_PAUSE_US);
 	}
-	for (uint32_t i = 0; rows && i < j->postings.n; i++)
-		st_fill_note_cleared(g, j->postings.abandoned[i]);
 	if (rows && (j->postings.n || j->postings.failed))
-		st_index_health_check(n);
+		j->hooks->indexes_cleared(
+		    g, j->postings.abandoned, j->postings.n);
 	return true;
 }
 
@@ -849,7 +844,19 @@ take_schema(struct st_group *g, const struct st_entry *e)
 		return;
 	st_group_forget_schemas(g, e);
 	st_group_set_schema(g, e->table, e->version);
-	st_fill_wake(g->node);
+	g->node->hooks->wake_backfills(g->node);
+}
+
+static void
+take_adoption(struct st_group *g, const struct st_entry *e)
+{
+	LOG(g->node->world, LOG_TRACE, "group", "adopted",
+	    "placement=%u slot=%u table=%u from=%u", g->gid.placement,
+	    g->gid.slot, e->adopted[0].table, e->comes_from);
+	g->adopted_at = e->index;
+	/* The tables may have changed since they left. */
+	for (uint32_t i = 0; i < e->n_adopted; i++)
+		g->writes[e->adopted[i].table % ST_GROUP_WRITES]++;
 }
 
 static void
@@ -860,7 +867,7 @@ take_ownership(struct st_group *g, const struct st_entry *e)
 	for (uint32_t at = 0; st_owned_stores(e, &at, &stored);)
 		st_group_set_schema(g, stored.table, stored.version);
 	if (e->kind == ST_ENTRY_ADOPT)
-		st_adopted_applied(g, e);
+		take_adoption(g, e);
 }
 
 /* The rows of a large part are not in memory: they may be of any table. */
@@ -878,22 +885,12 @@ count_writes(struct st_group *g, const struct step *s)
 			g->writes[table % ST_GROUP_WRITES]++;
 }
 
-static void
-add_to_journal(struct st_group *g, const struct step *s)
-{
-	if (st_entry_is_fence(s->e->kind) || s->e->kind == ST_ENTRY_ADOPT)
-		st_journal_drop(g);
-	else if (s->record.len)
-		st_journal_miss(g, s->e->stamp);
-	else
-		st_journal_add(g, s->e);
-}
-
 uint64_t
 st_apply(struct st_group *g, uint64_t upto)
 {
 	struct st_scratch *s = st_scratch_new(g->node, "apply");
-	struct job j = {.arena = s->arena};
+	const struct st_hooks *hooks = g->node->hooks;
+	struct job j = {.arena = s->arena, .hooks = hooks};
 	struct st_group_record r = {.ballot = g->raft->applied_term,
 	    .applied = g->raft->applied,
 	    .stamp = g->applied_stamp,
@@ -910,7 +907,7 @@ st_apply(struct st_group *g, uint64_t upto)
 	if (ok) {
 		for (uint32_t i = 0; i < j.n_steps; i++) {
 			count_writes(g, &j.steps[i]);
-			add_to_journal(g, &j.steps[i]);
+			hooks->applied(g, j.steps[i].e, !j.steps[i].record.len);
 			if (j.steps[i].e->kind == ST_ENTRY_SCHEMA)
 				take_schema(g, j.steps[i].e);
 			if (st_entry_changes_owner(j.steps[i].e))
@@ -920,7 +917,7 @@ st_apply(struct st_group *g, uint64_t upto)
 		if (j.detached)
 			j.detached->in_log = false;
 		if (j.started)
-			st_handover_started(g->node, &j.handover);
+			hooks->handover_started(g->node, j.handover);
 		g->applied_stamp = r.stamp;
 		g->floor = r.floor;
 		g->catalog_version = r.catalog_version;

@@ -6,8 +6,6 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/object_ids.h"
-#include "storage/member/witness.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/elect.h"
@@ -17,6 +15,7 @@
 #include "storage/raft/replicate.h"
 #include "storage/raft/riders.h"
 #include "storage/raft/torn.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
@@ -338,13 +337,13 @@ take_office(struct st_group *g, const struct campaign *c)
 {
 	struct raft_term ballot = g->raft->term;
 
-	st_witness_feed(g);
+	st_replicate_witnesses(g);
 	metric_inc(M_NODE_ELECTIONS);
 	observe_elected(g);
 	LOG(g->node->world, LOG_TRACE, "group", "elected",
 	    "placement=%u slot=%u round=%" PRIu64 " last=%" PRIu64,
 	    g->gid.placement, g->gid.slot, g->raft->term.round, g->raft->last);
-	if (!g->node->inherit_locks(g)) {
+	if (!g->node->hooks->inherit_locks(g)) {
 		if (is_in_office(g, &ballot))
 			st_group_step_down(g);
 		return;

@@ -3,13 +3,11 @@
 #include "base/log.h"
 #include "cluster/ddl.h"
 #include "cluster/voters.h"
-#include "storage/member/witness.h"
 #include "storage/raft/apply.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
-#include "storage/txn/propose.h"
+#include "storage/runtime/catalog.h"
 
 const struct st_gid st_catalog_gid = {CL_PLACEMENT_CATALOG, 0, 1};
 
@@ -170,7 +168,7 @@ st_config_follow(struct st_node *n)
 		/* The catalog's learners are listed nowhere (move.c). */
 		if (s && g->gid.placement != CL_PLACEMENT_CATALOG)
 			st_replicate_keep(g, s->members, s->n);
-		st_witness_feed(g);
+		st_replicate_witnesses(g);
 	}
 }
 
@@ -222,24 +220,4 @@ st_config_voters(const struct st_group *g, struct st_members *out)
 	out->n = cl_voters_choose(
 	    n->catalog.snap, candidacy, g, ST_CATALOG_VOTERS_MAX, out->ids);
 	return out->n > 0;
-}
-
-void
-st_config_propose(struct st_node *n, const struct st_members *next)
-{
-	struct arena *a = arena_new(n->arena, "voters");
-	struct cl_catalog *c = st_catalog_pin(n, a);
-	struct cl_object o = *cl_find(c, CL_PLACEMENT, CL_PLACEMENT_CATALOG);
-	struct cl_slot_map slot = o.u.placement.slots[0];
-	uint32_t *pins = arena_dup(a, next->ids, next->n * sizeof *pins);
-	struct cl_ddl *d = cl_ddl_new(a, c);
-
-	slot.n = (uint8_t)next->n;
-	memcpy(slot.members, next->ids, next->n * sizeof *next->ids);
-	cl_placement_pin(&o.u.placement, pins, next->n);
-	o.u.placement.slots = &slot;
-	cl_ddl_require(d, CL_CLUSTER, 0); /* who is chosen stays a member */
-	cl_ddl_replace(d, &o);
-	(void)st_propose_ddl(n, a, d);
-	arena_free(a);
 }

@@ -38,7 +38,5 @@ void st_config_follow(struct st_node *n);
 /* At the catalog's leader, which comes first: who is to vote there, those who
  * are to stay and others that are there. False: not now. */
 bool st_config_voters(const struct st_group *g, struct st_members *out);
-/* In a fiber of the catalog's leader: one voter more, or less. */
-void st_config_propose(struct st_node *n, const struct st_members *next);
 
 #endif

@@ -2,7 +2,6 @@
 
 #include "base/mutate.h"
 #include "base/probe.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/epoch.h"
@@ -10,6 +9,7 @@
 #include "storage/raft/link.h"
 #include "storage/raft/load.h"
 #include "storage/raft/sickness.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 
 /* How long a request waits for a catalog that its sender has seen. */

@@ -1,13 +1,11 @@
 #include "storage/raft/follow.h"
 
 #include "base/mutate.h"
-#include "storage/raft/adopted.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/pace.h"
 #include "storage/raft/room.h"
-#include "storage/repair/resync.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/generation.h"
 
 #define WAIT_US 1000000u
@@ -68,13 +66,13 @@ static bool
 admits(struct part *p, struct str bytes, uint64_t index)
 {
 	enum st_adopted_verdict verdict =
-	    st_adopted_follow(p->group, &p->frame, bytes);
+	    p->group->node->hooks->may_append(p->group, &p->frame, bytes);
 
 	if (verdict == ST_ADOPTED_TAKE)
 		return true;
 	accept_upto(p, index - 1);
 	if (verdict == ST_ADOPTED_SNAPSHOT)
-		st_resync_want(p->group, index - 1);
+		p->group->node->hooks->want_snapshot(p->group, index - 1);
 	return false;
 }
 
@@ -138,7 +136,7 @@ check_head(struct part *p)
 		return RAFT_RESYNC;
 	result = raft_match(g->core, &p->m);
 	if (result == RAFT_RESYNC)
-		st_resync_want(g, p->m.prev.index);
+		g->node->hooks->want_snapshot(g, p->m.prev.index);
 	return result;
 }
 
@@ -158,7 +156,7 @@ begin_part(struct st_node *n, struct arena *a, uint32_t from, struct part *p,
 	if (n->state <= ST_NODE_SERVING)
 		p->group = st_group_open(n, p->gid, catalog, open_by_us, &why);
 	if (p->group) {
-		p->frame = st_adopted_prepare(
+		p->frame = n->hooks->prepare_frame(
 		    p->group, p->entries, p->m.count, catalog);
 		result = check_head(p);
 	}
@@ -195,7 +193,7 @@ end_part(struct part *p, uint64_t deadline_us)
 	if (result == RAFT_PENDING)
 		result = g->incomplete ? RAFT_RESYNC : RAFT_REFUSED;
 	answer(p, result);
-	st_resync_wanted(g);
+	g->node->hooks->answered(g);
 }
 
 struct err *

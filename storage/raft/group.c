@@ -8,17 +8,14 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/object_ids.h"
-#include "storage/member/witness.h"
 #include "storage/raft/apply.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/driver.h"
-#include "storage/raft/journal.h"
 #include "storage/raft/link.h"
 #include "storage/raft/pace.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/riders.h"
-#include "storage/raft/warm.h"
+#include "storage/runtime/catalog.h"
 #include "storage/state/txns.h"
 
 #define RING_MIN        8u
@@ -465,7 +462,8 @@ may_apply(struct st_group *g)
 		return g->raft->applied;
 	if (g->stop_at && g->stop_at < index)
 		index = g->stop_at;
-	return g->node->witness ? st_witness_may_apply(g, index) : index;
+	return g->node->witness ? g->node->hooks->witness_may_apply(g, index)
+				: index;
 }
 
 /* Precedes every reply that depends on the entries up to `applied`. */
@@ -506,7 +504,7 @@ apply_fiber(void *arg)
 		bool bulk;
 
 		due = may_apply(g);
-		warmed = st_warm_entries(g, due);
+		warmed = g->node->hooks->warm(g, due);
 		/* The group may have been put on hold during that wait. */
 		if (warmed && may_apply(g) < warmed)
 			continue;
@@ -520,7 +518,7 @@ apply_fiber(void *arg)
 		st_log_applied(g->node, g);
 		/* The catalog is news before its proposer hears of it. */
 		if (g->gid.placement == CL_PLACEMENT_CATALOG && !g->incomplete)
-			st_catalog_applied(g->node, g, applied);
+			g->node->hooks->catalog_applied(g->node, g, applied);
 		bulk = st_pace_is_bulk(g, applied);
 		retire(g, applied);
 		if (st_group_is_leader(g))
@@ -531,7 +529,7 @@ apply_fiber(void *arg)
 			st_replicate_wake(g);
 		cond_broadcast(&g->changed);
 		if (g->node->witness)
-			st_witness_applied(g->node);
+			st_groups_resume_held(g->node);
 	}
 	g->applying = false;
 	cond_broadcast(&g->changed);
@@ -571,7 +569,7 @@ st_group_stepped_down(struct st_group *g)
 			st_txns_abandon(g->txns);
 		cond_broadcast(&g->settled);
 		st_replicate_stop(g);
-		st_journal_drop(g);
+		g->node->hooks->stepped_down(g);
 		/* The node must poll for the catalog from now on. */
 		if (g->gid.placement == CL_PLACEMENT_CATALOG)
 			cond_broadcast(&g->node->catalog.changed);
@@ -993,4 +991,17 @@ st_groups_await_writers(struct st_node *n, struct arena *a)
 	}
 	for (size_t i = 0; i < count; i++)
 		engine_run(n->engine, lanes[i], ENGINE_READ, no_work, NULL);
+}
+
+void
+st_groups_resume_held(struct st_node *n)
+{
+	struct list held;
+	struct list *at;
+
+	list_init(&held);
+	while ((at = list_pop(&n->held)))
+		list_push(&held, at);
+	while ((at = list_pop(&held)))
+		st_group_committed(LIST_ENTRY(at, struct st_group, held));
 }

@@ -361,5 +361,7 @@ struct st_txns *st_group_txns(struct st_group *g);
 /* Every group is idle: nothing appended is unapplied. */
 bool st_groups_idle(const struct st_node *n);
 void st_groups_close(struct st_node *n);
+/* At a witness: lets the groups that wait for other groups try to apply. */
+void st_groups_resume_held(struct st_node *n);
 
 #endif

@@ -5,8 +5,6 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
-#include "storage/facts.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/delay.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/elect.h"
@@ -14,7 +12,7 @@
 #include "storage/raft/read_bound.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/sickness.h"
-#include "storage/raft/time_sync.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/generation.h"
@@ -25,8 +23,6 @@
 #define BEAT_CALL_US 500000u
 /* For so long after a request a member gets heartbeats at the full rate. */
 #define USED_US 10000000u
-/* A member that was not heard of for so many beats is not counted on. */
-#define ALIVE_BEATS 4u
 /* A leader with work that hears from no majority for this long leaves those who
  * wait to ask elsewhere. */
 #define QUIET_US 2000000u
@@ -43,42 +39,6 @@
 #define DEAF_US 1500000u
 /* Between two looks at what the gauges show. */
 #define MEASURE_US 1000000u
-
-struct st_link *
-st_link_get(struct st_node *n, uint32_t member)
-{
-	struct st_link *l = map_get(n->links_by_member, MAP_KEY(&member));
-
-	if (l)
-		return l;
-	l = NEW(n->arena, struct st_link);
-	l->magic = ST_LINK_MAGIC;
-	l->node = n;
-	l->member = member;
-	l->beat_us = n->conf.beat_us;
-	cond_init(&l->turn, n->world);
-	list_init(&l->dirty);
-	list_init(&l->news);
-	cond_init(&l->work, n->world);
-	list_push(&n->links, &l->link);
-	map_put(n->links_by_member, MAP_KEY(&l->member), l);
-	return l;
-}
-
-struct str
-st_link_addr(const struct st_node *n, uint32_t member)
-{
-	return st_member_addr(n, member);
-}
-
-bool
-st_link_alive(struct st_node *n, uint32_t member)
-{
-	const struct st_link *l = st_link_get(n, member);
-
-	return l->heard_us &&
-	       world_mono_us(n->world) < l->heard_us + ALIVE_BEATS * l->beat_us;
-}
 
 bool
 st_link_leads(const struct st_group *g, uint32_t member)
@@ -346,7 +306,7 @@ beat_once(struct st_link *l)
 	if (!e && reply.kind == CL_MSG_BEATEN) {
 		st_clock_hear(l, (struct cl_clock_read){reply.stamp, m.sent,
 				     world_mono_us(n->world)});
-		st_time_heard(l, reply.msg);
+		n->hooks->clocks_heard(l, reply.msg);
 		take_beaten(l, reply.msg);
 	} else {
 		metric_inc(M_NODE_BEATS_LOST);
@@ -459,7 +419,7 @@ beat_fiber(void *arg)
 	while (n->state < ST_NODE_DRAINING) {
 		uint64_t began = world_mono_us(n->world);
 
-		if (st_link_addr(n, l->member).len)
+		if (st_member_addr(n, l->member).len)
 			beat_once(l);
 		l->beat_us = pause_of(l);
 		while (
@@ -475,7 +435,7 @@ static bool
 answers(const struct st_link *l, uint64_t now)
 {
 	return l->answered_us &&
-	       now < l->answered_us + ALIVE_BEATS * l->beat_us;
+	       now < l->answered_us + ST_ALIVE_BEATS * l->beat_us;
 }
 
 bool
@@ -595,7 +555,7 @@ links_fiber(void *arg)
 		while ((o = cl_each(n->catalog.snap, CL_MEMBER, &at)))
 			if (o->id != n->id.member)
 				start_link(st_link_get(n, o->id));
-		st_time_sync(n);
+		n->hooks->sync_time(n);
 		st_life_look(n);
 		st_conns_close_revoked(n, &keys);
 		st_peers_review(n);
@@ -606,7 +566,7 @@ links_fiber(void *arg)
 		time_contacts(n, now - timed);
 		timed = now;
 		if (now - measured >= MEASURE_US) {
-			st_facts_measure(n);
+			n->hooks->measure(n);
 			measured = now;
 		}
 		cond_wait(&n->catalog.changed,
@@ -632,19 +592,6 @@ st_links_wake(struct st_node *n)
 		cond_broadcast(&l->work);
 		cond_signal(&l->turn);
 	}
-}
-
-bool
-st_links_all_alive(struct st_node *n)
-{
-	const struct cl_object *o;
-	size_t at = 0;
-
-	while ((o = cl_each(n->catalog.snap, CL_MEMBER, &at)))
-		if (!o->u.member.witness && !o->u.member.dead &&
-		    o->id != n->id.member && !st_link_alive(n, o->id))
-			return false;
-	return true;
 }
 
 bool

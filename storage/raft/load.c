@@ -5,10 +5,8 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "storage/raft/apply.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/logfile.h"
-#include "storage/repair/resync.h"
 #include "storage/rows/part_record.h"
 #include "storage/state/pass.h"
 #include "storage/state/txns.h"
@@ -282,7 +280,7 @@ load_group(struct st_group *g, struct arena *a, struct str *corrupt)
 	TRY(take_members(g, a, &l));
 	/* An incomplete copy knows no catalog: others are asked. */
 	if (g->gid.placement == CL_PLACEMENT_CATALOG && !g->incomplete)
-		TRY(st_catalog_rebuild(g->node, a, g));
+		TRY(g->node->hooks->catalog_loaded(g->node, a, g));
 	st_config_load(g);
 	return NULL;
 }
@@ -300,7 +298,7 @@ st_group_load(struct st_group *g)
 	e = load_group(g, s->arena, &corrupt);
 	if (!e) {
 		st_group_move(g, ST_GROUP_FOLLOWING);
-		st_resync_resume(g, corrupt);
+		g->node->hooks->loaded(g, corrupt);
 	} else {
 		if (!err_is(e, ERRCODE_UNDEFINED_OBJECT))
 			LOG(g->node->world, LOG_ERROR, "group", "damaged",

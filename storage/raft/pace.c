@@ -1,6 +1,6 @@
 #include "storage/raft/pace.h"
 
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 
 /* While a frame is unanswered, the next one waits this long for the answer. */
 #define BUSY_US 2000u

@@ -110,8 +110,17 @@ st_replicate_keep(struct st_group *g, const uint32_t *listed, uint32_t n)
 }
 
 void
-st_replicate_witnesses(struct st_group *g, const uint32_t *ids, uint32_t n)
+st_replicate_witnesses(struct st_group *g)
 {
+	uint32_t ids[CL_WITNESSES_MAX], n = 0;
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while (n < CL_WITNESSES_MAX &&
+	       (o = cl_each(g->node->catalog.snap, CL_MEMBER, &at)))
+		if (o->u.member.witness && !o->u.member.leaves &&
+		    o->id != g->node->id.member)
+			ids[n++] = o->id;
 	for (uint32_t i = g->n_peers; i-- > 0;) {
 		uint32_t k = 0;
 

@@ -19,9 +19,8 @@ void st_replicate_committed(struct st_group *g);
 
 /* Learners that are not listed get no more entries. */
 void st_replicate_keep(struct st_group *g, const uint32_t *listed, uint32_t n);
-/* Those, and no others, are witnesses. */
-void st_replicate_witnesses(
-    struct st_group *g, const uint32_t *ids, uint32_t n);
+/* Sends entries to exactly the witnesses of the node's catalog. */
+void st_replicate_witnesses(struct st_group *g);
 /* Sends entries to one that has no vote yet; true once it keeps up. */
 bool st_replicate_learner(struct st_group *g, uint32_t member);
 /* It is there, has a whole copy, and lacks little of the log: a majority that

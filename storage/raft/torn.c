@@ -3,10 +3,10 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "base/probe.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 #include "storage/runtime/record.h"
 

@@ -2,9 +2,9 @@
 
 #include "base/mutate.h"
 #include "storage/raft/apply.h"
-#include "storage/raft/catalog.h"
-#include "storage/raft/silenced.h"
 #include "storage/read/snapshot.h"
+#include "storage/runtime/catalog.h"
+#include "storage/runtime/liveness.h"
 #include "storage/state/txns.h"
 
 static void

@@ -7,7 +7,7 @@
 #include "expr/table.h"
 #include "storage/engine/kv.h"
 #include "storage/node.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/conn.h"
 
 /* The gateway will hold all these rows at once. */

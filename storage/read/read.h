@@ -5,7 +5,7 @@
 
 #include "storage/raft/elect.h"
 #include "storage/raft/group.h"
-#include "storage/raft/serving.h"
+#include "storage/serving/serving.h"
 
 struct st_read_ask {
 	struct st_node *node;

@@ -12,9 +12,10 @@
 #include "cluster/shape.h"
 #include "cluster/shard_walk.h"
 #include "expr/sample/sample.h"
-#include "storage/raft/catalog.h"
+#include "storage/raft/group.h"
 #include "storage/read/series_cursor.h"
 #include "storage/rows/books.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 
 #define REPLY_ROWS     30000u

@@ -13,10 +13,6 @@
 #include "storage/index/fill.h"
 #include "storage/index/folding.h"
 #include "storage/placement/past_drops.h"
-#include "storage/raft/catalog.h"
-#include "storage/raft/demand.h"
-#include "storage/raft/entry_fence.h"
-#include "storage/raft/lost_rows.h"
 #include "storage/read/read.h"
 #include "storage/read/scan_entry.h"
 #include "storage/read/scan_follower.h"
@@ -24,7 +20,11 @@
 #include "storage/read/scan_unapplied.h"
 #include "storage/read/series_compact.h"
 #include "storage/read/snapshot.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/suspects.h"
+#include "storage/serving/demand.h"
+#include "storage/serving/entry_fence.h"
+#include "storage/serving/lost_rows.h"
 #include "storage/txn/tablelocks.h"
 
 /* How long a request waits for an index that is being filled in here. */

@@ -3,10 +3,10 @@
 #include "base/mutate.h"
 #include "cluster/feature.h"
 #include "cluster/page_history.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/sickness.h"
 #include "storage/read/snapshot.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/txns.h"
 

@@ -19,10 +19,10 @@
 #include "expr/pushdown/reader.h"
 #include "expr/pushdown/sandboxed.h"
 #include "storage/engine/gap_walk.h"
-#include "storage/raft/serving.h"
 #include "storage/rows/index.h"
 #include "storage/rows/view.h"
 #include "storage/runtime/node_int.h"
+#include "storage/serving/serving.h"
 
 /* A page ends at this many rows; a joined row may add some more. */
 #define ST_SCAN_ROWS_FULL (CL_PAGE_ROWS_MAX / 2)

@@ -8,8 +8,8 @@
 #include "cluster/row.h"
 #include "cluster/shard_walk.h"
 #include "expr/record/stored.h"
-#include "storage/raft/lost_rows.h"
 #include "storage/read/scan_int.h"
+#include "storage/serving/lost_rows.h"
 
 #define MATCHES_MAX     4096u
 #define MATCH_BYTES_MAX (256u << 10)

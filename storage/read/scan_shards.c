@@ -7,9 +7,9 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/shard_walk.h"
-#include "storage/raft/ownership.h"
 #include "storage/read/scan_int.h"
 #include "storage/rows/counts.h"
+#include "storage/serving/ownership.h"
 
 static const struct cl_key_range all_keys;
 

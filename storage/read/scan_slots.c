@@ -10,13 +10,13 @@
 #include "cluster/chunk.h"
 #include "cluster/shard_walk.h"
 #include "expr/series/layout.h"
-#include "storage/raft/catalog.h"
-#include "storage/raft/silenced.h"
 #include "storage/read/scan_int.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
 #include "storage/rows/unapplied.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/dropped.h"
+#include "storage/runtime/liveness.h"
 #include "storage/txn/settle.h"
 
 #define COUNTER_STEPS_MAX 12

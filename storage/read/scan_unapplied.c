@@ -3,10 +3,10 @@
 #include "cluster/key.h"
 #include "cluster/scan_hints.h"
 #include "expr/inverted/inverted.h"
-#include "storage/raft/catalog.h"
 #include "storage/read/scan_postings.h"
 #include "storage/rows/index_cost.h"
 #include "storage/rows/unapplied.h"
+#include "storage/runtime/catalog.h"
 #include "storage/state/txns.h"
 
 #define KEPT_US 5000000u

@@ -9,10 +9,10 @@
 #include "cluster/chunk.h"
 #include "cluster/scan_hints.h"
 #include "storage/raft/apply.h"
-#include "storage/raft/catalog.h"
 #include "storage/read/scan_int.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/dropped.h"
 #include "storage/state/txns.h"
 

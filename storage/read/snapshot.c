@@ -1,10 +1,10 @@
 #include "storage/read/snapshot.h"
 
 #include "base/mutate.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/read_bound.h"
 #include "storage/raft/replicate.h"
 #include "storage/rows/unapplied.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"

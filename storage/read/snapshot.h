@@ -5,8 +5,8 @@
 #ifndef STORAGE_READ_SNAPSHOT_H
 #define STORAGE_READ_SNAPSHOT_H
 
-#include "storage/raft/serving.h"
 #include "storage/rows/view.h"
+#include "storage/serving/serving.h"
 
 /* In a fiber. Returns once no entry of the groups can be stamped at or below
  * `snapshot` any more, and all such entries are applied. False, with on->why,

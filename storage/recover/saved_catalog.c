@@ -2,8 +2,8 @@
 
 #include "base/mutate.h"
 #include "cluster/row.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/config.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/record.h"
 
 #define FORMAT    1u

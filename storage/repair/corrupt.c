@@ -6,13 +6,13 @@
 #include "base/probe.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
-#include "storage/raft/catalog.h"
+#include "storage/index/index_health.h"
 #include "storage/raft/config.h"
 #include "storage/raft/elect.h"
-#include "storage/raft/index_health.h"
 #include "storage/raft/link.h"
 #include "storage/repair/misplaced.h"
 #include "storage/repair/resync.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 
 #define FORMAT  1u

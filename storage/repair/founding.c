@@ -10,13 +10,13 @@
 #include "cluster/marks.h"
 #include "storage/index/fill.h"
 #include "storage/raft/apply.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/epoch.h"
 #include "storage/raft/load.h"
 #include "storage/repair/clear.h"
 #include "storage/repair/resync_int.h"
 #include "storage/rows/part_record.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/dropped.h"
 
 #define AGAIN_US 50000u

@@ -4,12 +4,12 @@
 #include "base/metrics.h"
 #include "cluster/shard_walk.h"
 #include "storage/index/fill.h"
-#include "storage/raft/adopted.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/repair/scrub.h"
 #include "storage/rows/index.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
+#include "storage/serving/adopted.h"
 
 #define OPEN_US 1000000u
 

@@ -11,9 +11,9 @@
 #include "storage/engine/damage.h"
 #include "storage/engine/kv.h"
 #include "storage/member/join.h"
-#include "storage/raft/catalog.h"
 #include "storage/repair/corrupt.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
 
 #define SEEKS_MAX    1000u
 #define SUSPECTS_MAX 16u

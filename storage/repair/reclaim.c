@@ -3,12 +3,12 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
 #include "storage/raft/load.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
 
 /* A table of which this node has rows that belong to a group elsewhere. That
  * group may never have had a replica here. */

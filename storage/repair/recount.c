@@ -17,7 +17,6 @@
 #include "cluster/locks.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
-#include "storage/raft/catalog.h"
 #include "storage/repair/corrupt.h"
 #include "storage/repair/index_check.h"
 #include "storage/repair/misplaced.h"
@@ -26,6 +25,7 @@
 #include "storage/rows/chunks.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/history.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/holds.h"
 

@@ -7,9 +7,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/probe.h"
-#include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
@@ -18,7 +16,9 @@
 #include "storage/repair/resync.h"
 #include "storage/rows/books.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
+#include "storage/serving/adopted.h"
 
 #define REACH_US     1000000u
 #define CALL_US      4000000u

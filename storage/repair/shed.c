@@ -4,12 +4,12 @@
 
 #include "base/log.h"
 #include "cluster/feature.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/room.h"
 #include "storage/raft/sickness.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/slice.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 
 #define CALL_US 500000u

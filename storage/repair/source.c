@@ -6,9 +6,7 @@
 #include "cluster/key.h"
 #include "storage/engine/kv.h"
 #include "storage/placement/past_drops.h"
-#include "storage/raft/adopted.h"
 #include "storage/raft/apply.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/lease.h"
@@ -20,8 +18,10 @@
 #include "storage/repair/resync.h"
 #include "storage/rows/history_copy.h"
 #include "storage/rows/part_record.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/dropped.h"
 #include "storage/runtime/holds.h"
+#include "storage/serving/adopted.h"
 #include "storage/state/part.h"
 
 #define WAIT_US  2000000u

@@ -7,11 +7,11 @@
 #include "base/mutate.h"
 #include "base/probe.h"
 #include "cluster/row.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/repair/page.h"
 #include "storage/repair/resync_int.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 
 #define ROWS_MAX 16384u /* of a page */

@@ -4,11 +4,11 @@
 
 #include "cluster/shard_walk.h"
 #include "storage/engine/kv.h"
-#include "storage/raft/adopted.h"
 #include "storage/raft/elect.h"
 #include "storage/repair/scrub.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/slice.h"
+#include "storage/serving/adopted.h"
 
 #define OPEN_US  1000000u
 #define SLICE_US 50000u

@@ -7,7 +7,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/feature.h"
-#include "storage/raft/link.h"
+#include "storage/runtime/liveness.h"
 #include "storage/runtime/record.h"
 
 #define START_PAUSE_US 20000u

@@ -144,15 +144,13 @@ struct st_node {
 	struct st_log log;
 	struct map *groups; /* by placement and slot */
 	struct st_rowlocks *rowlocks;
-	/* Precedes the first entry of a term (txn/lock_transfer.h). */
-	bool (*inherit_locks)(struct st_group *g);
 	bool offers_locks; /* it is stopping, but members may still connect */
 	struct st_analyses *analyses;   /* runtime/analyses.h */
 	struct st_row_heads *row_heads; /* change_row.c; NULL before its use */
 	struct st_sequences *sequences; /* draw.c; NULL before its use */
 	uint32_t n_leading;
 	uint64_t lock_memory; /* of prepared parts */
-	struct list links;    /* to the other members: link.h */
+	struct list links;    /* to the other members: liveness.h */
 	struct map *links_by_member;
 	uint64_t vote_after_us; /* restarted: neither votes nor campaigns
 				 * before (CONSENSUS 4) */
@@ -216,8 +214,9 @@ struct st_node {
 	uint64_t next_request;
 	struct st_purger *purger; /* placement/purge.c; NULL at first */
 	struct err *failure;
-	struct st_derive_cache *precomputed;  /* rows/derive_cache.h */
-	struct st_index_health *index_health; /* raft/index_health.h; or NULL */
+	struct st_derive_cache *precomputed; /* rows/derive_cache.h */
+	struct st_index_health
+	    *index_health; /* index/index_health.h; or NULL */
 	struct {
 		struct st_id_set noted; /* for the next one */
 		uint64_t published;     /* their number so far */
@@ -225,7 +224,7 @@ struct st_node {
 		size_t next;            /* the index whose turn it is */
 	} index_checks;
 	size_t folding_next;                /* the same for index/folding.c */
-	struct st_key_samples *key_samples; /* raft/key_samples.h; or NULL */
+	struct st_key_samples *key_samples; /* serving/key_samples.h; or NULL */
 	/* Since the balancer's last survey (placement/shard_driver.h): */
 	struct {
 		bool wanted;  /* a node has asked for another */

@@ -4,14 +4,13 @@
 #include "base/mutate.h"
 #include "cluster/credentials.h"
 #include "cluster/detour.h"
-#include "storage/raft/link.h"
-#include "storage/raft/silenced.h"
 #include "storage/runtime/callback.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/frames.h"
 #include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
+#include "storage/runtime/liveness.h"
 
 #define PEER_MAGIC 0x53545052u
 #define WATCH_US   250000u
@@ -726,7 +725,7 @@ await_answer(
     struct peer *p, struct call *c, enum cl_msg_kind kind, uint64_t deadline_us)
 {
 	while (is_watched(kind) && p->member &&
-	       st_link_addr(p->node, p->member).len &&
+	       st_member_addr(p->node, p->member).len &&
 	       !mutate("silenced_node_polled")) {
 		uint64_t next = world_mono_us(p->node->world) + WATCH_US;
 		enum wake w;
@@ -869,7 +868,7 @@ st_peer_cluster(struct st_node *n, struct arena *a, struct str addr,
 static struct str
 member_addr(const struct st_node *n, uint32_t member)
 {
-	struct str addr = st_link_addr(n, member);
+	struct str addr = st_member_addr(n, member);
 
 	if (addr.len)
 		return addr;

@@ -216,4 +216,10 @@ struct err *st_entry_decode(
 /* Returns false if the encoded entry has a checksum that does not match. */
 bool st_entry_is_intact(struct str bytes);
 
+static inline bool
+st_entry_is_fence(enum st_entry_kind kind)
+{
+	return kind == ST_ENTRY_LEAVE || kind == ST_ENTRY_SPLIT;
+}
+
 #endif

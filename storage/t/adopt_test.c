@@ -6,14 +6,14 @@
 #include "cluster/row.h"
 #include "regress/lib/cu.h"
 #include "storage/placement/leave.h"
-#include "storage/raft/adopted.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
-#include "storage/raft/ownership.h"
-#include "storage/raft/serving.h"
 #include "storage/repair/source.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/record.h"
+#include "storage/serving/adopted.h"
+#include "storage/serving/ownership.h"
+#include "storage/serving/serving.h"
 #include "storage/t/cluster_rig.h"
 
 #define AWAIT(cond)                                                            \

@@ -1,7 +1,7 @@
 #include "storage/t/cluster_rig.h"
 
 #include "regress/lib/cu.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/entry.h"
 #include "storage/txn/prepare.h"

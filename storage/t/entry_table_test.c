@@ -1,7 +1,7 @@
 /* The rules that a node enforces for entry tables. */
 #include "cluster/entry_table.h"
 #include "regress/lib/cu.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 #include "storage/t/node_rig.h"
 
 static struct node_rig nr;

@@ -3,9 +3,9 @@
  */
 #include "regress/lib/cu.h"
 #include "storage/engine/kv.h"
-#include "storage/raft/catalog.h"
 #include "storage/rows/books.h"
 #include "storage/rows/folded.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
 

@@ -10,8 +10,8 @@
 #include "expr/func.h"
 #include "regress/lib/cu.h"
 #include "storage/index/fill.h"
-#include "storage/raft/catalog.h"
 #include "storage/repair/scrub.h"
+#include "storage/runtime/catalog.h"
 #include "storage/t/node_rig.h"
 
 #define SLOTS 4

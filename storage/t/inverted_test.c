@@ -5,8 +5,8 @@
 #include "expr/inverted/request.h"
 #include "regress/lib/cu.h"
 #include "storage/index/fill.h"
-#include "storage/raft/catalog.h"
 #include "storage/rows/index_terms.h"
+#include "storage/runtime/catalog.h"
 #include "storage/t/node_rig.h"
 
 #define SLOTS 4

@@ -4,10 +4,10 @@
 
 #include "regress/lib/cu.h"
 #include "storage/member/mirrored.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
 #include "storage/repair/resync.h"
+#include "storage/runtime/catalog.h"
 #include "storage/state/txns.h"
 #include "storage/t/cluster_rig.h"
 #include "storage/txn/decide.h"

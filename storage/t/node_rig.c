@@ -5,7 +5,7 @@
 #include "cluster/row.h"
 #include "cluster/shape.h"
 #include "regress/lib/cu.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 
 #define PATIENCE_US 60000000u
 

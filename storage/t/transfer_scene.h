@@ -5,7 +5,7 @@
 #include "cluster/locks.h"
 #include "cluster/transfer.h"
 #include "regress/lib/cu.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 #include "storage/t/cluster_rig.h"
 
 #define AWAIT(cond)                                                            \

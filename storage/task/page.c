@@ -1,8 +1,8 @@
 #include "storage/task/page.h"
 
 #include "cluster/loss.h"
-#include "storage/raft/catalog.h"
 #include "storage/read/read.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/yield.h"
 
 static bool

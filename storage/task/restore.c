@@ -10,8 +10,8 @@
 #include "expr/guarded.h"
 #include "expr/pushdown/import.h"
 #include "expr/pushdown/sandboxed.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/yield.h"
 #include "storage/task/inserts.h"
 

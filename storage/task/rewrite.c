@@ -13,7 +13,7 @@
 #include "expr/pushdown/conversion.h"
 #include "expr/pushdown/sandboxed.h"
 #include "expr/table.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/suspects.h"
 #include "storage/runtime/yield.h"
 #include "storage/task/inserts.h"

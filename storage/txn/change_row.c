@@ -15,13 +15,13 @@
 #include "expr/pushdown/change.h"
 #include "expr/pushdown/sandboxed.h"
 #include "expr/record/stored.h"
-#include "storage/raft/catalog.h"
-#include "storage/raft/demand.h"
 #include "storage/raft/lease.h"
-#include "storage/raft/warm.h"
 #include "storage/rows/index_cost.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/suspects.h"
+#include "storage/serving/demand.h"
 #include "storage/txn/propose_int.h"
+#include "storage/txn/warm.h"
 
 #define BUCKETS 512u
 /* The evaluation holds up the node's event loop. */

@@ -1,8 +1,8 @@
 #include "storage/txn/drain.h"
 
 #include "base/mutate.h"
-#include "storage/raft/ownership.h"
 #include "storage/raft/replicate.h"
+#include "storage/serving/ownership.h"
 #include "storage/state/passed.h"
 #include "storage/state/txns.h"
 #include "storage/txn/propose.h"

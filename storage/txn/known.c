@@ -4,7 +4,7 @@
 #include "base/probe.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/parallel.h"
 #include "storage/txn/reach.h"

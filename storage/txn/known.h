@@ -7,7 +7,7 @@
 #ifndef STORAGE_TXN_KNOWN_H
 #define STORAGE_TXN_KNOWN_H
 
-#include "storage/raft/serving.h"
+#include "storage/serving/serving.h"
 #include "storage/state/txns.h"
 
 /* The version that a known commit gives to one point of a read. */

@@ -3,11 +3,11 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/transfer.h"
-#include "storage/raft/adopted.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/raft/link.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
+#include "storage/serving/adopted.h"
 #include "storage/state/txns.h"
 #include "storage/txn/lock_copy.h"
 #include "storage/txn/lockmgr.h"
@@ -59,7 +59,6 @@ st_lock_transfers_new(struct st_node *n)
 	list_init(&x->listings);
 	list_init(&x->fetches);
 	x->started_us = world_mono_us(n->world);
-	n->inherit_locks = st_lock_transfer_inherit;
 	return x;
 }
 

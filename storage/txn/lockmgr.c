@@ -3,7 +3,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "storage/raft/config.h"
-#include "storage/raft/serving.h"
+#include "storage/serving/serving.h"
 #include "storage/txn/deadlock.h"
 #include "storage/txn/lock_log.h"
 #include "storage/txn/locklist.h"

@@ -4,11 +4,11 @@
 
 #include "base/mutate.h"
 #include "cluster/chunk.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/sickness.h"
 #include "storage/rows/derive.h"
 #include "storage/rows/index_cost.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/key_runs.h"
 #include "storage/txn/precompute_int.h"

@@ -1,10 +1,10 @@
 /* The engine job that computes index entries, and puts them into the cache. */
-#include "storage/raft/catalog.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/derive_cache.h"
 #include "storage/rows/history.h"
 #include "storage/rows/index_cost.h"
 #include "storage/rows/part_record.h"
+#include "storage/runtime/catalog.h"
 #include "storage/txn/precompute_int.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/tablelocks.h"

@@ -1,7 +1,7 @@
 /* Work may take any time only with a permit, and there are fewer permits than
  * threads. Work that finds no permit free runs on a short budget, and queues
  * for one if that is not enough. So cheap rows never wait for costly ones. */
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 #include "storage/txn/precompute_int.h"
 
 /* A node follows more groups than it leads. */

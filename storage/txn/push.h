@@ -7,7 +7,7 @@
 #ifndef STORAGE_TXN_PUSH_H
 #define STORAGE_TXN_PUSH_H
 
-#include "storage/raft/serving.h"
+#include "storage/serving/serving.h"
 #include "storage/state/txns.h"
 
 enum st_obstacle {

@@ -1,9 +1,9 @@
 #include "storage/txn/reach.h"
 
-#include "storage/raft/catalog.h"
 #include "storage/raft/epoch.h"
 #include "storage/raft/link.h"
-#include "storage/raft/silenced.h"
+#include "storage/runtime/catalog.h"
+#include "storage/runtime/liveness.h"
 #include "storage/runtime/peer.h"
 #include "storage/txn/decide.h"
 #include "storage/txn/prepare.h"

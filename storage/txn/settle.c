@@ -2,9 +2,9 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/riders.h"
+#include "storage/runtime/catalog.h"
 #include "storage/runtime/dropped.h"
 #include "storage/state/txns.h"
 #include "storage/txn/decide.h"
@@ -90,7 +90,7 @@ may_resolve(struct ask *q)
 		return true;
 	return st_dropped_keeps_placement(n, q->gid.placement) &&
 	       !mutate("kept_parts_unresolved") &&
-	       !st_catalog_get(n, q->arena, &newest, false, &page) &&
+	       !n->hooks->get_catalog(n, q->arena, &newest, false, &page) &&
 	       !cl_placement_gone(n->catalog.snap, q->gid.placement) &&
 	       !cl_placement_gone(n->catalog.snap, q->txn.gid.placement);
 }

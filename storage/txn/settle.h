@@ -6,7 +6,7 @@
 #ifndef STORAGE_TXN_SETTLE_H
 #define STORAGE_TXN_SETTLE_H
 
-#include "storage/raft/serving.h"
+#include "storage/serving/serving.h"
 
 /* Somebody who waits for a prepared key looks after it this often. */
 #define ST_SETTLE_PAUSE_US 50000u

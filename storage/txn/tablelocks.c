@@ -4,8 +4,8 @@
 #include "base/probe.h"
 #include "cluster/feature.h"
 #include "cluster/oid.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/group.h"
+#include "storage/runtime/catalog.h"
 #include "storage/txn/deadlock.h"
 #include "storage/txn/key_leases.h"
 

@@ -6,7 +6,7 @@
 #include "base/probe.h"
 #include "cluster/feature.h"
 #include "cluster/marks.h"
-#include "storage/raft/adopted.h"
+#include "storage/serving/adopted.h"
 #include "storage/txn/escalated.h"
 #include "storage/txn/mark.h"
 #include "storage/txn/propose.h"

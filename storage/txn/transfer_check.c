@@ -1,7 +1,7 @@
 #include "storage/txn/transfer_check.h"
 
 #include "cluster/transfer.h"
-#include "storage/raft/adopted.h"
+#include "storage/serving/adopted.h"
 #include "storage/state/txns.h"
 #include "storage/txn/drain.h"
 

@@ -9,11 +9,11 @@
 #include "expr/index.h"
 #include "expr/key_prefix.h"
 #include "expr/table.h"
-#include "storage/raft/journal.h"
-#include "storage/raft/ownership.h"
 #include "storage/raft/riders.h"
 #include "storage/rows/history.h"
+#include "storage/serving/ownership.h"
 #include "storage/state/txns.h"
+#include "storage/txn/journal.h"
 
 /* The loop's work on one read set is limited to so many comparisons of a read
  * with a write. Decoding a row counts as many of them. */

@@ -1,5 +1,5 @@
 /* The state of an index as users see it. An index that is public in the catalog
- * may be out of use at some nodes (storage/raft/index_health.h). */
+ * may be out of use at some nodes (storage/index/index_health.h). */
 #ifndef GATEWAY_SYSTEM_SKAIDB_INDEX_STATUS_H
 #define GATEWAY_SYSTEM_SKAIDB_INDEX_STATUS_H
 

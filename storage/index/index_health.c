@@ -1,9 +1,9 @@
-#include "storage/raft/index_health.h"
+#include "storage/index/index_health.h"
 
 #include "expr/index_libraries.h"
-#include "storage/raft/catalog.h"
 #include "storage/rows/folded.h"
 #include "storage/rows/index_terms.h"
+#include "storage/runtime/catalog.h"
 
 /* These bound the node's status. */
 #define LISTED_MAX    1000u

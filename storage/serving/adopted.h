@@ -5,8 +5,8 @@
  * not carry. A replica therefore appends it only if its node *holds* those rows
  * in complete replicas of the source groups. Raft's commit of the entry then
  * proves that a majority has them. */
-#ifndef STORAGE_RAFT_ADOPTED_H
-#define STORAGE_RAFT_ADOPTED_H
+#ifndef STORAGE_SERVING_ADOPTED_H
+#define STORAGE_SERVING_ADOPTED_H
 
 #include "storage/raft/group.h"
 
@@ -31,22 +31,11 @@ uint32_t st_adopted_sources(
 /* Raises *stamp and *floor to those of the source groups, which it holds. */
 void st_adopted_stamps(struct st_group *g, cl_stamp *stamp, cl_stamp *floor);
 
-/* What a follower knows of the frame whose entries it is taking. */
-struct st_adopted_frame {
-	uint64_t catalog; /* the leader's version */
-	uint32_t
-	    checked; /* the adoption for which st_adopted_check succeeded */
-};
 /* In a fiber, before a frame's entries are taken. Yields only if the group is
  * adopting a table. */
 struct st_adopted_frame st_adopted_prepare(struct st_group *g,
     const struct cl_append_entry *entries, uint32_t n, uint64_t catalog);
 
-enum st_adopted_verdict {
-	ST_ADOPTED_TAKE,
-	ST_ADOPTED_LATER,   /* the leader is to send the entry again */
-	ST_ADOPTED_SNAPSHOT /* the table has arrived without this replica */
-};
 /* Whether a follower may append this entry next. Does not yield. */
 enum st_adopted_verdict st_adopted_follow(
     struct st_group *g, const struct st_adopted_frame *f, struct str entry);
@@ -74,9 +63,6 @@ bool st_adopted_refuses(struct st_group *g, uint64_t catalog);
 /* In a fiber: if the log knows more of an adoption than the node's catalog,
  * waits briefly for that catalog version. */
 void st_adopted_await_catalog(struct st_group *g, uint64_t catalog);
-
-/* Takes note of an applied Adopt entry. */
-void st_adopted_applied(struct st_group *g, const struct st_entry *e);
 
 /* ---- a replica of the source ---- */
 

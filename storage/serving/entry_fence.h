@@ -1,7 +1,7 @@
 /* The fence that keeps a leader with an old catalog from ignoring a change of
  * entry tables (doc/internals/entry-tables.md). */
-#ifndef STORAGE_RAFT_ENTRY_FENCE_H
-#define STORAGE_RAFT_ENTRY_FENCE_H
+#ifndef STORAGE_SERVING_ENTRY_FENCE_H
+#define STORAGE_SERVING_ENTRY_FENCE_H
 
 #include "base/mutate.h"
 #include "cluster/entry_table.h"

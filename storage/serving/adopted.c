@@ -1,13 +1,13 @@
-#include "storage/raft/adopted.h"
+#include "storage/serving/adopted.h"
 
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
 #include "cluster/transfer.h"
-#include "storage/raft/catalog.h"
 #include "storage/raft/elect.h"
 #include "storage/rows/folded.h"
 #include "storage/rows/index.h"
+#include "storage/runtime/catalog.h"
 
 #define OPEN_US 1000000u
 /* The other groups of the frame wait meanwhile. */
@@ -476,18 +476,6 @@ st_adopted_follow(
 }
 
 /* ---- applying the entry ---- */
-
-void
-st_adopted_applied(struct st_group *g, const struct st_entry *e)
-{
-	LOG(g->node->world, LOG_TRACE, "group", "adopted",
-	    "placement=%u slot=%u table=%u from=%u", g->gid.placement,
-	    g->gid.slot, e->adopted[0].table, e->comes_from);
-	g->adopted_at = e->index;
-	/* The tables may have changed since they left. */
-	for (uint32_t i = 0; i < e->n_adopted; i++)
-		g->writes[e->adopted[i].table % ST_GROUP_WRITES]++;
-}
 
 /* ---- a replica of the source ---- */
 

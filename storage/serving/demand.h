@@ -2,8 +2,8 @@
  * (storage/placement/grow.h) or to merge it (storage/placement/merge.h).
  * It also samples their keys (key_samples.h). Requests for ordered tables cause
  * no split of slots. */
-#ifndef STORAGE_RAFT_DEMAND_H
-#define STORAGE_RAFT_DEMAND_H
+#ifndef STORAGE_SERVING_DEMAND_H
+#define STORAGE_SERVING_DEMAND_H
 
 #include "storage/raft/group.h"
 

@@ -1,8 +1,8 @@
 /* The public indexes that this node cannot use. Each replica derives its own
  * index entries, so the catalog does not know of them. Gateways learn of them
  * from the node's status. */
-#ifndef STORAGE_RAFT_INDEX_HEALTH_H
-#define STORAGE_RAFT_INDEX_HEALTH_H
+#ifndef STORAGE_INDEX_INDEX_HEALTH_H
+#define STORAGE_INDEX_INDEX_HEALTH_H
 
 #include "storage/raft/group.h"
 

@@ -1,10 +1,10 @@
-#include "storage/raft/demand.h"
+#include "storage/serving/demand.h"
 
 #include "cluster/chunk.h"
 #include "cluster/entry_table.h"
 #include "cluster/family.h"
 #include "cluster/shards.h"
-#include "storage/raft/key_samples.h"
+#include "storage/serving/key_samples.h"
 
 /* A burst may have the requests of so many seconds, and so many more. */
 #define BURST_SECONDS  10

@@ -2,8 +2,8 @@
  * later writes. While the engine is disk-bound, these functions load the pages
  * of writes beforehand (doc/internals/prefetch.md). They then yield, but change
  * nothing. */
-#ifndef STORAGE_RAFT_WARM_H
-#define STORAGE_RAFT_WARM_H
+#ifndef STORAGE_TXN_WARM_H
+#define STORAGE_TXN_WARM_H
 
 #include "storage/raft/group.h"
 

@@ -1,8 +1,8 @@
-#include "storage/raft/ownership.h"
+#include "storage/serving/ownership.h"
 
 #include "base/mutate.h"
 #include "cluster/chunk.h"
-#include "storage/raft/adopted.h"
+#include "storage/serving/adopted.h"
 
 static uint32_t
 table_of(struct str key)

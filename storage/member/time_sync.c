@@ -1,4 +1,4 @@
-#include "storage/raft/time_sync.h"
+#include "storage/member/time_sync.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/feature.h"
+#include "storage/raft/group.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/conn.h"
 #include "storage/runtime/peer.h"

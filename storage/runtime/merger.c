@@ -1,7 +1,7 @@
-#include "storage/raft/merger.h"
+#include "storage/runtime/merger.h"
 
 #include "storage/engine/change_buffer.h"
-#include "storage/raft/catalog.h"
+#include "storage/runtime/catalog.h"
 
 /* Every bulk job changes all pages of the buffer, so it must fit the cache. */
 #define CACHE_SHARE 8u

@@ -1,4 +1,4 @@
-#include "storage/raft/catalog.h"
+#include "storage/member/catalog.h"
 
 #include <inttypes.h>
 
@@ -12,17 +12,15 @@
 #include "storage/engine/checksums.h"
 #include "storage/engine/damage.h"
 #include "storage/engine/kv.h"
-#include "storage/index/fill.h"
 #include "storage/member/join.h"
 #include "storage/member/mirrored.h"
 #include "storage/member/witness.h"
-#include "storage/placement/retire.h"
 #include "storage/raft/config.h"
-#include "storage/raft/link.h"
-#include "storage/raft/merger.h"
-#include "storage/raft/silenced.h"
 #include "storage/rows/counts.h"
 #include "storage/runtime/dropped.h"
+#include "storage/runtime/introduction.h"
+#include "storage/runtime/liveness.h"
+#include "storage/runtime/merger.h"
 
 #define PAGE_BYTES      (2u << 20)
 #define WAIT_MAX_US     30000000u
@@ -100,24 +98,6 @@ st_catalog_init(struct st_node *n)
 	arena_cleanup(n->arena, drop_ev, &n->catalog);
 }
 
-bool
-st_catalog_has_level(const struct st_node *n, uint32_t level)
-{
-	const struct cl_cluster *c =
-	    n->catalog.snap ? cl_catalog_cluster(n->catalog.snap) : NULL;
-
-	return c && c->level >= level;
-}
-
-struct cl_catalog *
-st_catalog_pin(struct st_node *n, struct arena *a)
-{
-	struct cl_catalog *c = cl_catalog_ref(n->catalog.snap);
-
-	cl_catalog_keep(c, a);
-	return c;
-}
-
 static uint64_t
 newest_of(const struct cl_catalog *c, enum cl_kind kind)
 {
@@ -180,44 +160,14 @@ set(struct st_node *n, struct cl_catalog *c)
 	n->catalog.members_version = members;
 	/* Whoever waits for an entry of theirs would wait for ever. */
 	if (removed)
-		(void)st_retire_groups(n);
+		(void)n->hooks->retire_groups(n);
 	if (n->witness)
 		st_mirrored_catalog(n, removed || missed);
 	LOG(n->world, LOG_TRACE, "catalog", "version", "version=%" PRIu64,
 	    cl_catalog_version(c));
 	cond_broadcast(&n->catalog.changed);
 	cond_broadcast(&n->wakeup);
-	st_fill_wake(n);
-}
-
-bool
-st_catalog_is_member(const struct st_node *n, struct st_gid gid)
-{
-	const struct cl_placement *p =
-	    cl_catalog_placement(n->catalog.snap, gid.placement);
-
-	if (!n->id.known)
-		return false;
-	/* Who votes in the catalog's group is said by its own log; a copy may
-	 * be ahead of what this node knows of the catalog. */
-	if (gid.placement == CL_PLACEMENT_CATALOG)
-		return n->catalog.holds && gid.epoch == 1 && gid.slot == 0;
-	if (!p || p->waits || gid.slot >= p->n_slots ||
-	    p->slots[gid.slot].epoch != gid.epoch)
-		return false;
-	return st_catalog_has_copy(n, &p->slots[gid.slot]);
-}
-
-bool
-st_catalog_has_copy(const struct st_node *n, const struct cl_slot_map *s)
-{
-	return n->witness || cl_slot_has(s, n->id.member);
-}
-
-void
-st_catalog_learn(struct st_node *n)
-{
-	n->catalog.holds = true;
+	n->hooks->wake_backfills(n);
 }
 
 bool
@@ -256,60 +206,6 @@ st_catalog_held(struct st_node *n)
 
 	engine_run(n->engine, ST_LANE_META, ENGINE_READ, held_job, &held);
 	n->catalog.holds = held || n->id.founder;
-}
-
-#define CUT_OFF_CHECK_US 500000u
-
-static bool
-is_cut_off_from_catalog(struct st_node *n)
-{
-	const struct cl_placement *p =
-	    cl_catalog_placement(n->catalog.snap, CL_PLACEMENT_CATALOG);
-	unsigned silent = 0;
-
-	for (unsigned i = 0; p && i < p->slots[0].n; i++)
-		silent += st_link_silenced(n, p->slots[0].members[i]);
-	return silent && silent * 2 >= p->slots[0].n &&
-	       !mutate("scan_waits_while_cut_off");
-}
-
-bool
-st_catalog_await(struct st_node *n, uint64_t catalog, uint64_t deadline_us)
-{
-	while (cl_catalog_version(n->catalog.snap) < catalog) {
-		uint64_t next = world_mono_us(n->world) + CUT_OFF_CHECK_US;
-
-		if (!st_catalog_wait(
-			n, catalog, next < deadline_us ? next : deadline_us) &&
-		    (world_mono_us(n->world) < next ||
-			is_cut_off_from_catalog(n)))
-			return false;
-	}
-	return true;
-}
-
-bool
-st_catalog_wait(struct st_node *n, uint64_t version, uint64_t deadline_us)
-{
-	while (cl_catalog_version(n->catalog.snap) < version) {
-		enum wake why;
-
-		if (n->state > ST_NODE_SERVING)
-			return false;
-		n->catalog.n_waiting++;
-		cond_signal(&n->catalog.wanted);
-		why = cond_wait(&n->catalog.changed, deadline_us);
-		n->catalog.n_waiting--;
-		if (why != WAKE_EVENT)
-			return cl_catalog_version(n->catalog.snap) >= version;
-	}
-	return true;
-}
-
-bool
-st_catalog_in_burst(const struct st_node *n)
-{
-	return world_mono_us(n->world) < n->catalog.burst_until_us;
 }
 
 void
@@ -621,11 +517,11 @@ st_catalog_addrs(struct st_node *n, struct arena *a)
 		leader = 0;
 	buf_init(&b, a);
 	if (leader && leader != n->id.member)
-		buf_str(&b, st_link_addr(n, leader));
+		buf_str(&b, st_member_addr(n, leader));
 	/* The second pass adds the voters that have fallen silent. */
 	for (uint32_t i = 0; i < 2 * voters; i++) {
 		uint32_t member = p->slots[0].members[i % voters];
-		struct str addr = st_link_addr(n, member);
+		struct str addr = st_member_addr(n, member);
 
 		if (member == n->id.member || member == leader || !addr.len ||
 		    st_link_silenced(n, member) != (i >= voters))

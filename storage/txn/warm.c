@@ -1,16 +1,16 @@
 /* Warming takes two rounds of reads. The first loads the rows. The second loads
  * the index entries that differ between their old and new versions. Inserts
  * have no old version, and need only one round. */
-#include "storage/raft/warm.h"
+#include "storage/txn/warm.h"
 
 #include "base/probe.h"
 #include "cluster/chunk.h"
 #include "storage/engine/prefetch.h"
-#include "storage/raft/catalog.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/history_int.h"
 #include "storage/rows/index.h"
 #include "storage/rows/index_cost.h"
+#include "storage/runtime/catalog.h"
 
 /* Warmed pages must still be cached at the apply. That limits the writes. */
 #define CACHE_PER_WRITE (512u << 10)

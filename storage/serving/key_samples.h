@@ -2,8 +2,8 @@
  * the last storage.split_after. The samples do not depend on shard bounds, so
  * the load of any key range can be estimated, also just after a split or a
  * move. */
-#ifndef STORAGE_RAFT_KEY_SAMPLES_H
-#define STORAGE_RAFT_KEY_SAMPLES_H
+#ifndef STORAGE_SERVING_KEY_SAMPLES_H
+#define STORAGE_SERVING_KEY_SAMPLES_H
 
 #include "storage/raft/group.h"
 

@@ -1,4 +1,4 @@
-#include "storage/raft/key_samples.h"
+#include "storage/serving/key_samples.h"
 
 #include <stdlib.h>
 

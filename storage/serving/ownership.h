@@ -10,8 +10,8 @@
  *
  * A read asks after st_serving_end, which fails if shards have arrived during
  * the read. Whether the whole table has left is st_group_left's answer. */
-#ifndef STORAGE_RAFT_OWNERSHIP_H
-#define STORAGE_RAFT_OWNERSHIP_H
+#ifndef STORAGE_SERVING_OWNERSHIP_H
+#define STORAGE_SERVING_OWNERSHIP_H
 
 #include "cluster/transfer.h"
 #include "storage/raft/group.h"

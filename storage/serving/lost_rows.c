@@ -1,10 +1,10 @@
-#include "storage/raft/lost_rows.h"
+#include "storage/serving/lost_rows.h"
 
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
 #include "cluster/key.h"
 #include "cluster/loss.h"
-#include "storage/raft/silenced.h"
+#include "storage/runtime/catalog.h"
 
 bool
 st_is_lost(const struct st_node *n, struct st_gid gid, uint32_t id)

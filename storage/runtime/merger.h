@@ -1,7 +1,7 @@
 /* The fiber that merges the node's change buffer
  * (storage/engine/change_buffer.h). It exists only while that is in use. */
-#ifndef STORAGE_RAFT_MERGER_H
-#define STORAGE_RAFT_MERGER_H
+#ifndef STORAGE_RUNTIME_MERGER_H
+#define STORAGE_RUNTIME_MERGER_H
 
 #include "storage/runtime/node_int.h"
 

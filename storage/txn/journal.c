@@ -1,4 +1,4 @@
-#include "storage/raft/journal.h"
+#include "storage/txn/journal.h"
 
 #include "base/mutate.h"
 
@@ -59,8 +59,9 @@ st_journal_drop(struct st_group *g)
 	g->journal = NULL;
 }
 
-void
-st_journal_miss(struct st_group *g, cl_stamp upto)
+/* Notes applied writes, up to that timestamp, whose keys are not known. */
+static void
+miss(struct st_group *g, cl_stamp upto)
 {
 	if (g->journal && upto > g->journal->floor)
 		g->journal->floor = upto;
@@ -82,23 +83,27 @@ begin_generation(struct st_group *g)
 	struct st_journal *j = g->journal;
 
 	if (j->old.newest)
-		st_journal_miss(g, j->old.newest->upto);
+		miss(g, j->old.newest->upto);
 	arena_free(j->old.arena);
 	j->old = j->young;
 	j->young = (struct generation){arena_new(j->arena, "writes"), NULL};
 }
 
 void
-st_journal_add(struct st_group *g, const struct st_entry *e)
+st_journal_add(struct st_group *g, const struct st_entry *e, bool has_writes)
 {
 	struct st_journal *j = g->journal;
 
-	if (j && world_mono_us(g->node->world) > j->until_us)
+	if (st_entry_is_fence(e->kind) || e->kind == ST_ENTRY_ADOPT)
 		st_journal_drop(g);
-	if (!g->journal || !e->n_writes)
+	else if (!has_writes)
+		miss(g, e->stamp);
+	else if (j && world_mono_us(g->node->world) > j->until_us)
+		st_journal_drop(g);
+	if (!g->journal || !has_writes || !e->n_writes)
 		return;
 	if (e->n_writes > WRITES_MAX) {
-		st_journal_miss(g, e->stamp);
+		miss(g, e->stamp);
 		return;
 	}
 	if (e->stamp > j->upto)

@@ -1,9 +1,9 @@
 /* Steers the node's timekeeper (cluster/timekeeper.h) by the clocks that other
  * nodes report in their heartbeat replies (doc/internals/clocks.md). */
-#ifndef STORAGE_RAFT_TIME_SYNC_H
-#define STORAGE_RAFT_TIME_SYNC_H
+#ifndef STORAGE_MEMBER_TIME_SYNC_H
+#define STORAGE_MEMBER_TIME_SYNC_H
 
-#include "storage/raft/link.h"
+#include "storage/runtime/liveness.h"
 
 /* Adds this node's clocks to a heartbeat reply. */
 void st_time_report(const struct st_node *n, struct cl_beaten *out);

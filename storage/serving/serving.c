@@ -1,13 +1,13 @@
-#include "storage/raft/serving.h"
+#include "storage/serving/serving.h"
 
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
-#include "storage/raft/adopted.h"
 #include "storage/raft/lease.h"
 #include "storage/raft/link.h"
 #include "storage/raft/pace.h"
 #include "storage/raft/replicate.h"
+#include "storage/serving/adopted.h"
 
 static void
 name_leader(struct st_serving *s, struct st_gid gid, uint32_t leader)

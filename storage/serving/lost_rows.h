@@ -1,9 +1,9 @@
 /* Enforces the marks of lost rows (cluster/loss.h). A node that serves the
  * epoch which replaces a lost group has the catalog with its marks. */
-#ifndef STORAGE_RAFT_LOST_ROWS_H
-#define STORAGE_RAFT_LOST_ROWS_H
+#ifndef STORAGE_SERVING_LOST_ROWS_H
+#define STORAGE_SERVING_LOST_ROWS_H
 
-#include "storage/raft/serving.h"
+#include "storage/serving/serving.h"
 
 bool st_is_lost(const struct st_node *n, struct st_gid gid, uint32_t id);
 /* Before a read of that id in group `at` of `on`. If the rows are marked, it

@@ -2,8 +2,8 @@
  * is over, confirmed to be; or for CONSISTENCY ONE only held here (CONSENSUS
  * 4). Reads are checked after they were made: what was read before the check
  * was the leader's at that moment. */
-#ifndef STORAGE_RAFT_SERVING_H
-#define STORAGE_RAFT_SERVING_H
+#ifndef STORAGE_SERVING_SERVING_H
+#define STORAGE_SERVING_SERVING_H
 
 #include "storage/raft/elect.h"
 

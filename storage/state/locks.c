@@ -340,6 +340,21 @@ place_of(const struct st_locks *l, struct st_lock_want *w)
 	return (has || fits) && waits ? waits : later;
 }
 
+/* st_locks_reconsider serves the waiting requests in this order. One that has
+ * followed its queue to this node may have waited longer than earlier arrivals.
+ */
+static void
+add_waiting(struct st_locks *l, struct st_lock_req *req)
+{
+	struct list *next = &l->waiting;
+
+	while (
+	    next->prev != &l->waiting &&
+	    began_later(LIST_ENTRY(next->prev, struct st_lock_req, wait), req))
+		next = next->prev;
+	list_push(next, &req->wait);
+}
+
 /* It is queued now. */
 static void
 count(struct st_locks *l, struct st_lock_req *req)
@@ -349,7 +364,7 @@ count(struct st_locks *l, struct st_lock_req *req)
 	l->n_wants += req->n + req->n_runs;
 	l->n_reqs++;
 	if (req->n_blocked)
-		list_push(&l->waiting, &req->wait);
+		add_waiting(l, req);
 	else if (req->set)
 		list_push(&l->sets, &req->wait);
 }

@@ -33,6 +33,8 @@
 /* The gate that a schema change has closed at the workers. */
 #define CL_GATE_RENEW_US 1000000u
 #define CL_GATE_LEASE_US 3000000u
+/* The step of a gate's last letter, which ends the lease early. */
+#define CL_GATE_OPEN 2u
 
 /* The history for a worker's snapshots. The nodes' grace period covers a
  * snapshot until its first renewal. */

@@ -625,7 +625,8 @@ post(struct st_relay *y, const struct cl_relay_send *m, struct send *s)
 	/* Serials follow the clock, so that they rise across relays. */
 	y->serial = now > y->serial ? now : y->serial + 1;
 	s->letter = (struct cl_relay_letter){y->serial, m->kind, m->body};
-	st_relay_gates_note(y->gates, &s->letter);
+	if (!st_relay_gates_note(y->gates, &s->letter))
+		return;
 	LIST_FOREACH(n, &y->workers)
 	{
 		struct worker *w = LIST_ENTRY(n, struct worker, link);

@@ -1,9 +1,11 @@
 #include "storage/relay_gates.h"
 
 #include "base/list.h"
+#include "base/mutate.h"
 #include "cluster/leases.h"
 
-#define GATES_MAX 256u
+#define GATES_MAX  256u
+#define OPENED_MAX 64u
 
 struct closed_gate {
 	struct list link;
@@ -18,6 +20,8 @@ struct st_relay_gates {
 	struct list gates;
 	uint32_t n;
 	size_t bytes;
+	uint64_t opened[OPENED_MAX]; /* the ids of the last ones, as a ring */
+	uint32_t n_opened;
 };
 
 struct st_relay_gates *
@@ -65,26 +69,47 @@ add_gate(struct st_relay_gates *all, uint64_t id,
 	all->bytes += letter->body.len;
 }
 
+static bool
+was_opened(const struct st_relay_gates *all, uint64_t id)
+{
+	for (uint32_t i = 0; i < OPENED_MAX; i++)
+		if (all->opened[i] == id)
+			return true;
+	return false;
+}
+
 /* The letter that opens a gate has no relations. */
-void
+static bool
+note_gate(struct st_relay_gates *all, const struct cl_users_get *m,
+    const struct cl_relay_letter *letter)
+{
+	if (m->step == CL_GATE_OPEN)
+		all->opened[all->n_opened++ % OPENED_MAX] = m->gate;
+	else if (m->gate && was_opened(all, m->gate) &&
+		 !mutate("opened_gate_closes"))
+		return false;
+	remove_gates(all, m->gate);
+	if (m->gate && m->n_relations && all->n < GATES_MAX &&
+	    all->bytes + letter->body.len <= CL_RELAY_BODY_MAX)
+		add_gate(all, m->gate, letter);
+	return true;
+}
+
+bool
 st_relay_gates_note(
     struct st_relay_gates *all, const struct cl_relay_letter *letter)
 {
 	struct arena *a;
 	void *msg;
+	bool current;
 
 	if (letter->kind != CL_MSG_USERS_GET)
-		return;
+		return true;
 	a = arena_new(all->arena, "letter");
-	if (!cl_msg_decode(a, letter->kind, letter->body, &msg)) {
-		const struct cl_users_get *m = msg;
-
-		remove_gates(all, m->gate);
-		if (m->gate && m->n_relations && all->n < GATES_MAX &&
-		    all->bytes + letter->body.len <= CL_RELAY_BODY_MAX)
-			add_gate(all, m->gate, letter);
-	}
+	current = cl_msg_decode(a, letter->kind, letter->body, &msg) ||
+		  note_gate(all, msg, letter);
 	arena_free(a);
+	return current;
 }
 
 struct cl_relay_letter *

@@ -11,8 +11,10 @@ struct st_relay_gates;
 
 struct st_relay_gates *st_relay_gates_new(struct world *w, struct arena *a);
 /* Takes note of a letter of any kind. A gate that exceeds the limits reaches a
- * new worker only with its next renewal. */
-void st_relay_gates_note(
+ * new worker only with its next renewal. Returns false for a letter that the
+ * opening of its gate has overtaken: its sender no longer waits, and it would
+ * close the gate for a whole lease. */
+bool st_relay_gates_note(
     struct st_relay_gates *all, const struct cl_relay_letter *letter);
 /* Returns copies in `a` of the letters up to `serial`, in order. They have at
  * most CL_RELAY_BODY_MAX bytes in all. */

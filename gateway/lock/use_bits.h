@@ -3,6 +3,8 @@
 #ifndef GATEWAY_LOCK_USE_BITS_H
 #define GATEWAY_LOCK_USE_BITS_H
 
+#include "cluster/leases.h"
+
 /* How a session uses a relation. */
 enum gw_use {
 	GW_HAS_READ = 1,
@@ -56,7 +58,7 @@ enum gw_stake {
 enum gw_gate_step {
 	GW_GATE_NONE = 0,
 	GW_GATE_CLOSE = 1,
-	GW_GATE_OPEN = 2,
+	GW_GATE_OPEN = CL_GATE_OPEN,
 	/* Sets the relations of a *lasting* gate, with intents in place of
 	 * uses. It stops only transactions that do not use the relation yet. */
 	GW_GATE_KEEP = 3

@@ -1,5 +1,6 @@
 /* What a new relay tells the workers that an earlier relay had, and which
  * batches it posts. */
+#include "cluster/leases.h"
 #include "regress/lib/cu.h"
 #include "storage/runtime/peer.h"
 #include "storage/t/cluster_rig.h"
@@ -133,9 +134,12 @@ late_workers(struct rig *r)
 	serial = send_letter(&caller, epoch, CL_MSG_USERS_GET, &gate);
 	mail = attach(&caller, 3, 1);
 	CHECK(mail->n_letters == 1 && mail->letters->serial == serial);
-	gate.n_relations = 0;
-	(void)send_letter(&caller, epoch, CL_MSG_USERS_GET, &gate);
+	(void)send_letter(&caller, epoch, CL_MSG_USERS_GET,
+	    &(struct cl_users_get){.gate = 7, .step = CL_GATE_OPEN});
 	CHECK(attach(&caller, 4, 1)->n_letters == 0);
+	/* A renewal that the opening has overtaken closes nothing. */
+	(void)send_letter(&caller, epoch, CL_MSG_USERS_GET, &gate);
+	CHECK(attach(&caller, 5, 1)->n_letters == 0);
 	stop_second(&caller);
 	nr_node_stop(&nr);
 }

@@ -13,6 +13,7 @@
 #include "storage/raft/group.h"
 #include "storage/repair/resync.h"
 #include "storage/rows/buckets.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/index_terms.h"
 
 #define MS       1000ull
@@ -380,6 +381,26 @@ take_buckets(const struct fleet_node *n, struct records *all)
 	return counted < items.n ? items.list[counted].key : STR_NONE;
 }
 
+/* The stops of a folded index are no entries. They only shorten the engine's
+ * walks, so no check finds one missing (storage/rows/folded.h). */
+static void
+drop_stops(const struct fleet_node *n, struct records *all)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < all->n; i++) {
+		const struct cl_row r = all->list[i];
+		const struct cl_index *index = index_of(n, r.key);
+		const struct str rest = str_skip(r.key, CL_KEY_PREFIX);
+
+		if (!index || !st_index_may_fold(index) ||
+		    !str_eq(after_slot(r), ST_ENTRY_NEGATIVE) ||
+		    (rest.len && !str_eq(rest, STR("\xef"))))
+			all->list[kept++] = r;
+	}
+	all->n = kept;
+}
+
 /* One replica may store a row with its checksum, and another without. */
 static bool
 adds_checksum(struct cl_row with, struct cl_row without)
@@ -404,6 +425,10 @@ difference(struct arena *a, const struct fleet_node *one,
 	if (file == KV_INDEX && ((key = take_buckets(one, &x)).len ||
 				    (key = take_buckets(other, &y)).len))
 		return key;
+	if (file == KV_INDEX) {
+		drop_stops(one, &x);
+		drop_stops(other, &y);
+	}
 	for (uint32_t i = 0; i < x.n && i < y.n; i++) {
 		const struct cl_row p = x.list[i], q = y.list[i];
 

@@ -135,13 +135,16 @@ static void
 row_lock_of_dead_gateway(struct script *s)
 {
 	uint64_t crashed;
+	uint32_t leader;
 
 	script_run(
 	    s, script_at_first_gateway(s), "BEGIN; UPDATE three SET v = 1");
+	leader = script_leader(s);
 	fleet_crash_gateway(&s->fleet->gateways[0], true, 5 * SECOND);
 	crashed = now(s);
 	script_run(s, NULL, "UPDATE three SET v = 2");
-	expect_by(s, crashed, 4);
+	/* A new leader first gives the holder time to find it. */
+	expect_by(s, crashed, script_leader(s) == leader ? 4 : 6);
 }
 
 static bool

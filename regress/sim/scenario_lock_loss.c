@@ -145,6 +145,10 @@ shared_lock(struct script *s)
 	    holder(s, "BEGIN; SELECT FROM three FOR SHARE");
 
 	crash_leader(s);
+	/* Below level 11, a transfer by the first successor would lose the
+	 * rival's lock too, and with it the evidence. */
+	if (!locks_travel(s))
+		client_sleep(s->client, 2500 * SCRIPT_MS);
 	script_run(s, NULL,
 	    pick(s, 2) ? "UPDATE three SET v = 1"
 		       : "BEGIN; SELECT FROM three FOR UPDATE");

@@ -199,3 +199,22 @@ cl_waits_resolve(
 	end_waits(&g, from, CHANGE);
 	return g.out;
 }
+
+const struct cl_wait *
+cl_waits_first_to_end(
+    const struct cl_wait *waits, const uint8_t *how, uint32_t n)
+{
+	const struct cl_wait *first = NULL;
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct cl_wait *w = &waits[i];
+
+		if (how[i] != CL_STEP_BACK &&
+		    (how[i] != CL_PASS || w->kind != CL_WAIT_QUEUE))
+			continue;
+		if (!first || w->age < first->age ||
+		    (w->age == first->age && w->waiter < first->waiter))
+			first = w;
+	}
+	return first;
+}

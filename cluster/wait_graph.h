@@ -47,5 +47,10 @@ cl_table_request(uint32_t oid, unsigned mode)
  * which sees no waits at gateways, names the same victims as a gateway. */
 const uint8_t *cl_waits_resolve(
     struct arena *a, const struct cl_wait *waits, uint32_t n, uint64_t origin);
+/* Of the waits that `how` ends at nodes, returns one of the oldest transaction,
+ * or NULL. Ending that transaction's waits may end all cycles, so the others
+ * keep their places until a later search. */
+const struct cl_wait *cl_waits_first_to_end(
+    const struct cl_wait *waits, const uint8_t *how, uint32_t n);
 
 #endif

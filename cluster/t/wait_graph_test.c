@@ -250,7 +250,29 @@ a_long_cycle_fails_only_its_youngest_member(void)
 		MUST(how[i] == (i == 7 ? CL_FAIL : CL_KEEP_WAITING));
 }
 
+/* Sessions 1 and 2 each hold a table, and queue for the other's behind the
+ * requests of sessions 3 and 4. */
+static void
+every_member_lets_the_oldest_queued_waiter_go_first(void)
+{
+	const struct cl_wait waits[] = {
+	    {.waiter = 3, .age = 3, .kind = CL_WAIT_LOCK, .blocker = 1},
+	    {.waiter = 4, .age = 4, .kind = CL_WAIT_LOCK, .blocker = 2},
+	    {.waiter = 2, .age = 2, .kind = CL_WAIT_QUEUE, .blocker = 3},
+	    {.waiter = 1, .age = 1, .kind = CL_WAIT_QUEUE, .blocker = 4}};
+	struct arena *a = vec_arena();
+
+	for (uint64_t origin = 1; origin <= 4; origin++)
+		CHECK(
+		    cl_waits_first_to_end(waits,
+			cl_waits_resolve(a, waits, 4, origin), 4) == &waits[3]);
+	CHECK(
+	    !cl_waits_first_to_end(waits, cl_waits_resolve(a, waits, 3, 1), 3));
+}
+
 CU_MAIN("wait_graph",
+    {"every_member_lets_the_oldest_queued_waiter_go_first",
+	every_member_lets_the_oldest_queued_waiter_go_first},
     {"random_graphs_agree_with_the_reference",
 	random_graphs_agree_with_the_reference},
     {"a_long_cycle_fails_only_its_youngest_member",

@@ -19,6 +19,8 @@
  */
 #define BARRIER_TURNS 5u
 #define WATCH_US      1000000u
+/* Blocks that begin within so many stamps, 32 us, are told apart by chance. */
+#define AGE_STEP 2048u
 /* A renewal or a release follows the locks for so many rounds of requests. */
 #define ROUNDS_MAX 8u
 /* Of further locks only the tokens are kept. They are requested again if
@@ -71,11 +73,10 @@ gw_rowlocks_new(struct gw_worker *w, struct gw_ops *ops)
 	l->worker = w;
 	l->arena = a;
 	memcpy(l->session, ops->session, sizeof l->session);
-	/* Blocks of one millisecond are told apart by chance. */
-	l->age =
-	    (gw_clock_now(gw_peers_clock(w->peers), world_mono_us(w->world)) &
-		~(cl_stamp)UINT16_MAX) |
-	    world_random_below(w->world, UINT16_MAX);
+	l->age = gw_clock_aligned(gw_peers_clock(w->peers),
+		     world_mono_us(w->world), world_wall_us(w->world)) /
+		     AGE_STEP * AGE_STEP +
+		 world_random_below(w->world, AGE_STEP);
 	if (l->age <= ops->age)
 		l->age = ops->age + 1;
 	ops->age = l->age;

@@ -114,31 +114,21 @@ add_waits_at_workers(struct waits *all, const struct gw_cycles *c)
 			    kind_at_worker(&list.items[i]));
 }
 
-/* A node would not find these cycles itself. One wait is enough to end a cycle,
- * so all gateways choose the oldest transaction's, and search again later. */
+/* A node would not find these cycles itself. */
 static void
 end_waits_at_nodes(struct waits *all, const uint8_t *how)
 {
-	struct cl_wait_end chosen = {0};
-	struct cl_waits_end m = {.ends = &chosen, .n_ends = 1};
-	const struct cl_wait *oldest = NULL;
+	const struct cl_wait *w =
+	    cl_waits_first_to_end(all->items, how, all->n);
+	struct cl_wait_end end;
+	const struct cl_waits_end m = {.ends = &end, .n_ends = 1};
 
-	for (uint32_t i = 0; i < all->n; i++) {
-		const struct cl_wait *w = &all->items[i];
-		struct cl_wait_end end = {.pid = (uint32_t)w->waiter};
-
-		if (how[i] == CL_STEP_BACK)
-			end = (struct cl_wait_end){
-			    (uint32_t)w->blocker, w->behind};
-		else if (how[i] != CL_PASS || w->kind != CL_WAIT_QUEUE)
-			continue;
-		if (!oldest || w->age < oldest->age) {
-			oldest = w;
-			chosen = end;
-		}
-	}
-	if (oldest && !mutate("nodes_keep_their_queues"))
-		ask_nodes(all, CL_MSG_WAITS_END, &m, sizeof m);
+	if (!w || mutate("nodes_keep_their_queues"))
+		return;
+	end = how[w - all->items] == CL_STEP_BACK
+		  ? (struct cl_wait_end){(uint32_t)w->blocker, w->behind}
+		  : (struct cl_wait_end){.pid = (uint32_t)w->waiter};
+	ask_nodes(all, CL_MSG_WAITS_END, &m, sizeof m);
 }
 
 void

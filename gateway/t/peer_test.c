@@ -100,6 +100,11 @@ a_clock_goes_on_by_the_monotonic_one(void)
 	CHECK(gw_clock_now(&c, 1000) == s);
 	CHECK(gw_clock_now(&c, 0) == s);
 	CHECK(gw_clock_now(&c, 2001000) == s + CL_STAMP_OF_MS(2000));
+	/* Neither a wrong system clock nor the estimate's error shows. */
+	for (uint64_t error_us = 0; error_us <= 4000; error_us += 1000)
+		CHECK(gw_clock_aligned(&c, 1000 + error_us,
+			  cl_stamp_us(s) + 3600000000u + 7) ==
+		      cl_stamp_of_us(cl_stamp_us(s) + 7));
 	CHECK(gw_clock_deadline(&c, 1000, 7 * SECOND) ==
 	      s + CL_STAMP_OF_MS(7000));
 	CHECK(gw_clock_deadline(&c, 1000, UINT64_MAX) ==

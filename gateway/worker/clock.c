@@ -11,6 +11,18 @@ gw_clock_now(const struct gw_clock *c, uint64_t mono_us)
 }
 
 cl_stamp
+gw_clock_aligned(const struct gw_clock *c, uint64_t mono_us, uint64_t wall_us)
+{
+	const uint64_t step_us = 10000, phase_us = wall_us % step_us;
+	uint64_t now_us = cl_stamp_us(gw_clock_now(c, mono_us));
+
+	if (now_us < step_us)
+		return 0;
+	return cl_stamp_of_us(
+	    (now_us - phase_us + step_us / 2) / step_us * step_us + phase_us);
+}
+
+cl_stamp
 gw_clock_deadline(const struct gw_clock *c, uint64_t mono_us, uint64_t after_us)
 {
 	if (after_us > GW_DEADLINE_MAX_US)

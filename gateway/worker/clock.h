@@ -14,6 +14,11 @@ struct gw_clock {
 
 /* Now, by that clock; 0 before it was read. */
 cl_stamp gw_clock_now(const struct gw_clock *c, uint64_t mono_us);
+/* The same within 5 ms, but in the microseconds of the system clock. Each
+ * worker has its own estimate of cluster time, and only that clock orders the
+ * events of different workers. */
+cl_stamp gw_clock_aligned(
+    const struct gw_clock *c, uint64_t mono_us, uint64_t wall_us);
 /* The stamp `after_us` from now, never more than GW_DEADLINE_MAX_US away: what
  * groups accept as a deadline (half the retry window less the skew). */
 #define GW_DEADLINE_MAX_US (299u * 1000000u)

@@ -309,6 +309,19 @@ all_blockers(
 		remote_blockers(s, of, out);
 }
 
+/* Another node's answer with turns does not tell which waits are for locks. */
+static void
+mark_lock_waits(
+    struct search *s, const struct st_lock_owner *of, struct st_blockers *out)
+{
+	struct st_blockers locks = {.with_turns = false};
+
+	all_blockers(s, of, &locks);
+	for (uint32_t i = 0; i < locks.n; i++)
+		st_blockers_add_as(
+		    out, &locks.owners[i], CL_WAIT_LOCK, locks.behind[i]);
+}
+
 /* These bytes are random, and release 0.5.0 orders equal ages by them. */
 static uint64_t
 id_of(const struct st_lock_owner *x)
@@ -372,6 +385,8 @@ collect_waits(struct search *s, bool with_turns)
 		struct st_lock_owner next = next_session(s);
 
 		all_blockers(s, &next, &blockers);
+		if (with_turns && blockers.n)
+			mark_lock_waits(s, &next, &blockers);
 		add_waits(s, &next, &blockers);
 	}
 }
@@ -387,6 +402,22 @@ may_yield(struct st_node *n, const struct st_lock_owner *who)
 	return b.request || memchr(b.kinds, CL_WAIT_QUEUE, b.n);
 }
 
+/* An older transaction's own search may not find the same cycle. So a session
+ * leaves it to that search only once. */
+static bool
+defers(struct search *s)
+{
+	uint64_t *until_us =
+	    &s->node->rowlocks
+		 ->deferred_until_us[s->origin.session[0] % ST_HOLDER_LISTS];
+	uint64_t now = world_mono_us(s->node->world);
+
+	if (now < *until_us)
+		return false;
+	*until_us = now + 10 * (uint64_t)ST_DEADLOCK_LOOK_US;
+	return true;
+}
+
 /* The other members of a cycle act on their own searches. */
 static bool
 resolve(struct search *s)
@@ -395,6 +426,8 @@ resolve(struct search *s)
 	uint64_t origin = id_of(&s->origin);
 	const uint8_t *how =
 	    cl_waits_resolve(s->arena, s->waits, s->n_waits, origin);
+	const struct cl_wait *first =
+	    cl_waits_first_to_end(s->waits, how, s->n_waits);
 
 	for (uint32_t i = 0; i < s->n_waits; i++) {
 		const struct cl_wait *w = &s->waits[i];
@@ -404,6 +437,8 @@ resolve(struct search *s)
 			continue;
 		if (how[i] == CL_FAIL)
 			return true;
+		if (first && w->waiter != first->waiter && defers(s))
+			return false;
 		end.request = how[i] == CL_STEP_BACK ? w->behind : 0;
 		st_waits_end(
 		    s->node, &(struct cl_waits_end){.ends = &end, .n_ends = 1});

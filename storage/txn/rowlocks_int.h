@@ -88,9 +88,11 @@ struct st_holder {
 struct st_rowlocks {
 	struct st_locks locks;
 	struct list holders[ST_HOLDER_LISTS];
-	uint64_t last_holder;                   /* st_holder.number */
-	size_t n_hashes;                        /* in all key sets */
-	uint32_t turns[ST_HOLDER_LISTS];        /* deadlock.c, by session */
+	uint64_t last_holder;            /* st_holder.number */
+	size_t n_hashes;                 /* in all key sets */
+	uint32_t turns[ST_HOLDER_LISTS]; /* deadlock.c, by session */
+	/* Until then a session acts on any cycle that it finds (deadlock.c). */
+	uint64_t deferred_until_us[ST_HOLDER_LISTS];
 	struct list barriers[ST_BARRIER_LISTS]; /* tablelocks.c, by table */
 	size_t n_barriers;
 	struct cond barrier_removed;

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/worker/worker.h"
 
@@ -297,6 +298,19 @@ is_changed_in_one_step(const struct gw_dependency *d)
 	}
 }
 
+/* A statement that concerns inheritance children holds all of them in its first
+ * step. The hold of a rewritten table stands for that of its unnamed copy. */
+static bool
+keeps_inheritance(const struct cl_object *was, const struct gw_dependency *d)
+{
+	const struct cl_object *child = d->object->unnamed ? d->object : was;
+
+	return child && child->kind == CL_TABLE && d->on->kind == CL_TABLE &&
+	       d->part == CL_SUB_WHOLE && !d->type &&
+	       cl_ids_have(child->u.table.parents, child->u.table.n_parents,
+		   cl_object_oid(d->on));
+}
+
 /* A change of a needed object examines the committed dependents, and claims
  * those that it concerns. So a need that a dependent already had is safe. */
 struct gw_dependencies
@@ -308,21 +322,22 @@ gw_needs_to_hold(const struct gw_change *ch, const struct cl_catalog *after,
 	    cl_kinds[o->kind].is_relation
 		? cl_relation_by_oid(ch->base, cl_object_oid(o))
 		: cl_find(ch->base, o->kind, o->id);
-	struct gw_dependencies old;
+	struct gw_dependencies old = {0};
 	struct map *needed;
 	uint32_t n = 0;
 
-	if (!was || was->kind != o->kind ||
-	    !gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES))
+	if (!gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES))
 		return all;
-	old = gw_dependencies_needed(ch->own, ch->base, was);
+	if (was && was->kind == o->kind)
+		old = gw_dependencies_needed(ch->own, ch->base, was);
 	needed = map_new(ch->own);
 	for (uint32_t i = 0; i < old.n; i++)
 		map_put(needed, MAP_KEY(&old.items[i].on->id), needed);
 	for (uint32_t i = 0; i < all.n; i++) {
 		const struct gw_dependency *d = &all.items[i];
 
-		if (mutate("new_needs_unheld"))
+		if ((was && mutate("new_needs_unheld")) ||
+		    keeps_inheritance(was, d))
 			continue;
 		if (!map_get(needed, MAP_KEY(&d->on->id)) ||
 		    !is_changed_in_one_step(d) || !keeps_part(was, d))

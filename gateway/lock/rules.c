@@ -114,3 +114,19 @@ gw_rule_of_lock(enum cl_table_mode mode)
 	ASSERT(mode >= CL_SHARE && mode <= CL_ACCESS_EXCLUSIVE);
 	return (enum gw_rule)(GW_RULE_LOCKS_SHARE + (mode - CL_SHARE));
 }
+
+unsigned
+gw_uses_wanted(const struct cl_users_get *m, uint32_t oid)
+{
+	for (uint32_t low = 0, high = m->n_relations; low < high;) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (m->relations[middle].oid == oid)
+			return m->relations[middle].uses;
+		if (m->relations[middle].oid < oid)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return 0;
+}

@@ -4,6 +4,7 @@
 #define GATEWAY_LOCK_RULES_H
 
 #include "cluster/locks.h"
+#include "cluster/msg.h"
 #include "gateway/lock/use_bits.h"
 
 enum gw_rule {
@@ -46,5 +47,7 @@ enum gw_party {
 unsigned gw_rule_bits(enum gw_rule rule, enum gw_party party, uint32_t level);
 /* The mode is SHARE or above. */
 enum gw_rule gw_rule_of_lock(enum cl_table_mode mode);
+/* Returns the uses of the relation that the letter concerns, or 0. */
+unsigned gw_uses_wanted(const struct cl_users_get *m, uint32_t oid);
 
 #endif

@@ -458,22 +458,6 @@ gw_uses_idle_mark(const struct gw_uses *u)
 
 /* ---- finding users ---- */
 
-unsigned
-gw_uses_wanted(const struct cl_users_get *m, uint32_t oid)
-{
-	for (uint32_t low = 0, high = m->n_relations; low < high;) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (m->relations[middle].oid == oid)
-			return m->relations[middle].uses;
-		if (m->relations[middle].oid < oid)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return 0;
-}
-
 /* Returns the uses that outlast the running statement. */
 static unsigned
 lasting_uses(const struct gw_uses *u, const struct use *x)
@@ -862,6 +846,24 @@ restart_at_gate(struct gw_uses *u, struct arena *a, const struct cl_table *t)
 	    STR_FMT(t->name));
 }
 
+/* Notes the use, unless a change has passed the statement and would now have to
+ * wait for it. The other uses of a calling routine outlast the restart. */
+static struct err *
+reach_passed(const struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    unsigned to, bool removes_key, uint32_t passed)
+{
+	struct gw_uses *u = s->view->uses;
+	struct use *x = use_of(u, cl_table_oid(t)), before = *x;
+
+	reach_table(s, t, to);
+	if (removes_key)
+		(void)note_access(u, &x->removal);
+	if (!passed || gates_passed(u) >= passed)
+		return NULL;
+	*x = before;
+	return restart_at_gate(u, a, t);
+}
+
 struct err *
 gw_uses_reach_read(
     const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
@@ -869,7 +871,6 @@ gw_uses_reach_read(
 	struct gw_uses *u = s->view ? s->view->uses : NULL;
 	const struct cl_table *of;
 	const struct gate *g;
-	uint32_t passed = 0;
 
 	if (u && gw_gates_any(u) &&
 	    (of = t->index ? cl_catalog_table(s->catalog, t->index->table)
@@ -881,12 +882,13 @@ gw_uses_reach_read(
 		    g->lasting && gw_uses_can_restart(u))
 			return restart_at_gate(u, a, of);
 		if (is_newcomer(u, cl_table_oid(of)) &&
+		    u->session->restarts_at_gate(u->arg) &&
 		    u->session->routes_rows(u->arg))
-			passed = gates_passed(u);
+			return reach_passed(
+			    s, a, of, 0, false, gates_passed(u));
 	}
 	reach_table(s, t, 0);
-	return passed && gates_passed(u) < passed ? restart_at_gate(u, a, of)
-						  : NULL;
+	return NULL;
 }
 
 struct err *
@@ -903,14 +905,10 @@ gw_uses_reach_write(const struct gw_stmt *s, struct arena *a,
 		return NULL;
 	x = use_of(u, cl_table_oid(t));
 	if (!(removes_key ? x->removal : x->change).first_portal &&
-	    gw_gates_any(u) && u->session->stays_restartable(u->arg) &&
+	    gw_gates_any(u) && u->session->restarts_at_gate(u->arg) &&
 	    !mutate("passed_writer_ungated"))
 		passed = gates_passed(u);
-	reach_table(s, t, GW_TO_WRITE);
-	if (removes_key)
-		(void)note_access(u, &x->removal);
-	return passed && gates_passed(u) < passed ? restart_at_gate(u, a, t)
-						  : NULL;
+	return reach_passed(s, a, t, GW_TO_WRITE, removes_key, passed);
 }
 
 uint32_t

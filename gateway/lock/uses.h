@@ -5,7 +5,7 @@
 #ifndef GATEWAY_LOCK_USES_H
 #define GATEWAY_LOCK_USES_H
 
-#include "gateway/lock/use_bits.h"
+#include "gateway/lock/rules.h"
 #include "gateway/worker/stmt.h"
 
 /* In a worker's list of locks, the mode of a wait tells its enum cl_wait_kind.
@@ -31,9 +31,12 @@ struct gw_uses_ops {
 	/* Whether its snapshot must also keep the rows of the partitions and
 	 * foreign key partners that it has not read. */
 	bool (*needs_unread)(void *arg);
-	/* Whether the running statement can restart until its last write. */
+	/* Whether the innermost statement writes, and can restart now. */
+	bool (*restarts_at_gate)(void *arg);
+	/* Whether each running statement that writes can restart until its last
+	 * write. The finished ones of a routine are like those of a block. */
 	bool (*stays_restartable)(void *arg);
-	/* Whether it can also afford to restart at any partition that it
+	/* Whether each can also afford to restart at any partition that it
 	 * reaches. */
 	bool (*routes_rows)(void *arg);
 	/* Whether it is above compatibility level 11. */
@@ -133,7 +136,5 @@ void gw_uses_serve(
     struct gw_worker *w, const struct cl_users_get *m, struct buf *answer);
 void gw_uses_serve_list(
     struct gw_worker *w, const struct cl_uses_get *m, struct buf *answer);
-/* Returns the uses of the relation that the letter concerns, or 0. */
-unsigned gw_uses_wanted(const struct cl_users_get *m, uint32_t oid);
 
 #endif

@@ -107,7 +107,8 @@ await_partition(struct gw_portal *p, const struct restart *r, uint32_t oid)
 	struct gw_uses *uses = p->session->relations;
 
 	release_rows(&r->doer->stmt, r->locks);
-	gw_uses_withdraw(uses);
+	if (!p->run->outer)
+		gw_uses_withdraw(uses);
 	return gw_gates_await_partition(uses, &r->doer->stmt, p->arena, oid);
 }
 

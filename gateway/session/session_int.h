@@ -69,9 +69,10 @@ struct gw_portal_run {
 	bool untold; /* of a simple query: columns come before the rows */
 	bool function_call; /* its row is sent as a FunctionCallResponse */
 	bool opened;
-	bool stepping;        /* its executor is computing a row */
-	bool idle;            /* done, without any row */
-	bool committed;       /* it has, what its block had written before */
+	bool stepping;  /* its executor is computing a row */
+	bool idle;      /* done, without any row */
+	bool committed; /* it has, what its block had written before */
+	bool at_gates; /* it has not begun, and is passing them (lock/uses.h) */
 	bool met_change;      /* it has restarted for a schema change */
 	bool settings_differ; /* from checked_settings */
 	/* Outside of blocks: others were faster than all of it, since then. */

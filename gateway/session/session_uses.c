@@ -318,16 +318,47 @@ may_become_final(const struct gw_portal *p)
 			->statement_atomicity);
 }
 
+/* A routine can have an effect that forbids the restart, and its caller then
+ * fails where a program of release 0.5.0 expects the change to wait. */
+static bool
+is_restartable_write(const struct gw_portal *p)
+{
+	const struct sql_prepared *q = p && p->plan ? p->plan->prepared : NULL;
+
+	return q && !q->utility && q->writes && !p->session->ops.guesses &&
+	       (!(p->run->outer || q->calls_routines || q->triggers_run_sql) ||
+		   reads_strictly(p->session)) &&
+	       !may_become_final(p) && gw_restart_possible(p, GW_CAUSE_GATE);
+}
+
+static bool
+restarts_at_gate(void *arg)
+{
+	return is_restartable_write(gw_session_of(arg)->nesting.portal);
+}
+
+/* Whether the portal writes only through statements that meet the gates
+ * themselves, or has yet to meet them. */
+static bool
+writes_no_rows(const struct gw_portal *p)
+{
+	const struct sql_prepared *q = p->plan ? p->plan->prepared : NULL;
+	enum sql_stmt_kind kind = p->st->stmt->kind;
+
+	return q && reads_strictly(p->session) && !p->session->ops.guesses &&
+	       (p->run->at_gates || kind == SQL_STMT_DO ||
+		   kind == SQL_STMT_CALL || (!q->utility && !q->writes));
+}
+
 static bool
 stays_restartable(void *arg)
 {
-	const struct gw_session *s = gw_session_of(arg);
-	const struct gw_portal *p = s->nesting.portal;
-	const struct sql_prepared *q = p && p->plan ? p->plan->prepared : NULL;
+	const struct gw_portal *p = gw_session_of(arg)->nesting.portal;
 
-	return q && !p->run->outer && !s->ops.guesses && !q->utility &&
-	       q->writes && !q->calls_routines && !q->triggers_run_sql &&
-	       !may_become_final(p) && gw_restart_possible(p, GW_CAUSE_GATE);
+	while (p && (writes_no_rows(p) || is_restartable_write(p)))
+		if (!(p = p->run->outer))
+			return true;
+	return false;
 }
 
 static bool
@@ -354,10 +385,17 @@ static bool
 routes_rows(void *arg)
 {
 	const struct gw_session *s = gw_session_of(arg);
-	const struct gw_portal *p = s->nesting.portal;
 
-	return stays_restartable(arg) && !p->run->met_change && !s->reads &&
-	       writes_without_with(p->st->stmt);
+	if (s->reads || !stays_restartable(arg))
+		return false;
+	for (const struct gw_portal *p = s->nesting.portal; p;
+	     p = p->run->outer)
+		if (writes_no_rows(p)
+			? !p->run->at_gates && p->plan->prepared->locks
+			: p->run->met_change ||
+			      !writes_without_with(p->st->stmt))
+			return false;
+	return true;
 }
 
 static bool
@@ -371,7 +409,7 @@ gw_session_uses_open(struct gw_session *s)
 {
 	static const struct gw_uses_ops ops = {has_cursor_on, has_pruned,
 	    can_restart, waits_early, stores_type, needs_unread,
-	    stays_restartable, routes_rows, is_strict};
+	    restarts_at_gate, stays_restartable, routes_rows, is_strict};
 
 	s->relations = gw_pending_view(s->pending)->uses =
 	    gw_uses_open(s->w, s->arena, &s->ops, &ops, s);
@@ -495,8 +533,12 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
 	struct gw_session *s = p->session;
 	unsigned of_statement = intent_of_statement(s, p->st, p);
 	bool added = false;
+	struct err *e;
 
-	TRY(pass_gates(s, p->arena, c, needs, of_statement));
+	p->run->at_gates = !p->run->opened;
+	e = pass_gates(s, p->arena, c, needs, of_statement);
+	p->run->at_gates = false;
+	TRY(e);
 	gw_uses_enter(s->relations,
 	    (s->nesting.portal ? s->nesting.portal : p)->run->number,
 	    is_in_snapshot(s), of_statement);

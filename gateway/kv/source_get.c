@@ -814,8 +814,10 @@ get_all(struct gw_get *g)
 	struct err *e;
 
 	get_begin(g);
-	if (g->locks && !g->busy)
+	if (g->locks && !g->busy) {
 		gw_lock_wait_begin(&wait, g->src->stmt);
+		g->src->stmt->ops->waits_alone = g->src->stmt->alone;
+	}
 	e = g->src->retained && !g->locks ? take_retained(g) : NULL;
 	if (g->src->early && !e && !g->locks && g->n == 1 && g->left)
 		e = take_early(g);
@@ -833,6 +835,7 @@ get_all(struct gw_get *g)
 			e = get_pause(g);
 	}
 	gw_lock_wait_end(&wait, !e);
+	g->src->stmt->ops->waits_alone = false;
 	return e;
 }
 

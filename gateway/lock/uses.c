@@ -416,12 +416,6 @@ gw_uses_overtaken(const struct gw_stmt *s, uint32_t oid)
 }
 
 static bool
-is_of_earlier_statement(const struct gw_uses *u, const struct access *x)
-{
-	return x->first_portal && x->first_statement != u->statement;
-}
-
-static bool
 is_earlier(const struct gw_uses *u, const struct access *x)
 {
 	return x->first_portal && x->first_portal != u->portal;
@@ -525,9 +519,11 @@ passes_writer(const struct gw_uses *u, const struct use *x,
 static bool
 has_searched(const struct gw_uses *u, const struct use *x, unsigned wanted)
 {
+	const struct access *search =
+	    spares_locks(wanted) ? &x->search_to_change : &x->search;
+
 	return wanted & (GW_HAS_WRITTEN | GW_HAS_CHANGED) &&
-	       is_of_earlier_statement(
-		   u, spares_locks(wanted) ? &x->search_to_change : &x->search);
+	       search->first_portal && search->first_statement != u->statement;
 }
 
 /* Returns whether the letter waits for the running statement. */
@@ -607,6 +603,16 @@ stake_of(const struct gw_uses *u, const struct use *x,
 		   : GW_STAKE_STATEMENT;
 }
 
+/* Outside a block, a statement buffers all its rows before it waits for one.
+ * The nodes refuse them if a change passes, and the statement restarts. */
+static bool
+has_only_buffered(const struct gw_uses *u, const struct use *x)
+{
+	return u->ops->waits_alone && x->change.first_portal &&
+	       !x->write.last_statement && !x->read.last_statement &&
+	       u->session->routes_rows(u->arg);
+}
+
 /* Returns whether the letter's sender has to wait for the session. */
 static bool
 is_user(
@@ -631,8 +637,9 @@ is_user(
 		    (is_running_user(u, x, m, wanted) ||
 			(m->searches && has_searched(u, x, wanted))))
 			out->oid = x->oid;
-		if (!cursor && !(wanted & lasting_uses(u, x)) &&
-		    !needs_partner(u, x, m, wanted))
+		if ((!cursor && !(wanted & lasting_uses(u, x)) &&
+			!needs_partner(u, x, m, wanted)) ||
+		    has_only_buffered(u, x))
 			continue;
 		out->since = u->transaction;
 		stake = stake_of(u, x, m, cursor);
@@ -897,7 +904,7 @@ gw_uses_reach_write(const struct gw_stmt *s, struct arena *a,
 {
 	struct gw_uses *u = s->view ? s->view->uses : NULL;
 	uint32_t passed = 0;
-	struct use *x;
+	const struct use *x;
 
 	if (t->index)
 		t = cl_catalog_table(s->catalog, t->index->table);

@@ -361,41 +361,18 @@ stays_restartable(void *arg)
 	return false;
 }
 
-static bool
-writes_without_with(const struct sql_stmt *st)
-{
-	switch (st->kind) {
-	case SQL_STMT_INSERT:
-		return !st->u.insert->with;
-	case SQL_STMT_UPDATE:
-		return !st->u.update->with;
-	case SQL_STMT_DELETE:
-		return !st->u.del->with;
-	case SQL_STMT_MERGE:
-		return !st->u.merge->with;
-	default:
-		return false;
-	}
-}
-
-/* The writes in WITH may follow the statement's first rows. Changes could
- * starve a long statement if it restarted for each of them. A read set would
- * keep the reads of the first attempt. */
+/* Changes could starve a long statement if it restarted for each of them. A
+ * query that locks rows cannot restart at a partition. */
 static bool
 routes_rows(void *arg)
 {
-	const struct gw_session *s = gw_session_of(arg);
-
-	if (s->reads || !stays_restartable(arg))
-		return false;
-	for (const struct gw_portal *p = s->nesting.portal; p;
+	for (const struct gw_portal *p = gw_session_of(arg)->nesting.portal; p;
 	     p = p->run->outer)
 		if (writes_no_rows(p)
 			? !p->run->at_gates && p->plan->prepared->locks
-			: p->run->met_change ||
-			      !writes_without_with(p->st->stmt))
+			: p->run->met_change)
 			return false;
-	return true;
+	return stays_restartable(arg);
 }
 
 static bool

@@ -38,6 +38,8 @@ struct gw_ops {
 		uint32_t placement;
 		uint16_t slot;
 	} contended;
+	bool waits_alone;     /* a statement outside a block is asking for a row
+				 lock */
 	bool changed_catalog; /* in the present transaction */
 	/* The transaction's xmin, 0 until it is needed, and whether the rows
 	 * that it writes record it (gateway/kv/xmin.h). */

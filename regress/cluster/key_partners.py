@@ -16,6 +16,7 @@ SCHEMA = """
     create table child (id int primary key, v int,
         other int constraint fk references other on delete cascade);
     insert into other values (1, 0), (2, 0); insert into child values (1, 0, 1)"""
+BLOCK = "begin; %s; commit"
 PARENT_REWRITE = "alter table other alter v type bigint"
 LEVELS = "begin isolation level repeatable read;", "begin isolation level serializable;"
 SNAPSHOT_11 = LEVELS[0] + "set local skaidb.compatibility_level = 11;"
@@ -215,16 +216,29 @@ def a_change_passes_a_statement_that_waits_in_a_partner():
 
 
 @claim
-def cascades_and_checks_survive_a_series_of_changes():
-    owner, stop = fresh(), threading.Event()
+def a_change_waits_for_a_routine_in_a_partner_only_at_level_11():
+    for level, error in ("11", "55P03"), ("current", None):
+        owner = fresh()
+        holder = Session("begin; select from child for update")
+        done = Session(f"set skaidb.compatibility_level = '{level}'").blocked(
+            "do 'begin update child set other = 2; end'", holder)
+        owner.cur.execute(f"set lock_timeout = '{'100ms' if error else '20s'}'")
+        equal((owner.run(PARENT_REWRITE), holder.run("commit"), done.result(),
+               owner.run("select other from child")),
+              (error, None, None, [(2,)]), level)
+
+
+def change_beside_writers(owner, form):
+    """Each writer's statements are put into `form`."""
+    stop = threading.Event()
 
     def work(session, key):
         while not stop.is_set():
-            for sql in (f"insert into other values ({key}, 0)",
-                        f"insert into child values ({key}, 0, {key})",
-                        f"begin; update child set v = v + 1 where id = {key}; commit",
-                        f"begin; delete from other where id = {key}; commit"):
-                if error := session.run(sql):
+            for block, sql in (("%s", f"insert into other values ({key}, 0)"),
+                               ("%s", f"insert into child values ({key}, 0, {key})"),
+                               (BLOCK, f"update child set v = v + 1 where id = {key}"),
+                               (BLOCK, f"delete from other where id = {key}")):
+                if error := session.run(block % (form % sql)):
                     session.run("rollback")
                     return sql, error
         return None
@@ -242,6 +256,26 @@ def cascades_and_checks_survive_a_series_of_changes():
         stop.set()
     equal([w.result() for w in workers], [None] * 3)
     equal(owner.run("select id from child"), [(1,)])
+
+
+@claim
+def cascades_and_checks_survive_a_series_of_changes():
+    change_beside_writers(fresh(), "%s")
+
+
+@claim
+def routines_and_triggers_survive_a_series_of_changes():
+    for form in "%s", "do 'begin insert into audit values (null); %s; end'":
+        owner = fresh()
+        owner.cur.execute("""
+            create table audit (op text);
+            create function fire() returns trigger language plpgsql as 'begin
+                insert into audit values (tg_op); return coalesce(new, old); end';
+            create trigger fire before insert or update or delete on child
+                for each row execute function fire()""")
+        change_beside_writers(owner, form)
+        equal(owner.run("select count(op), count(distinct n) from (select op, count(*)"
+                        " n from audit where op is not null group by op) s"), [(3, 1)])
 
 
 @claim

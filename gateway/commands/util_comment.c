@@ -8,13 +8,6 @@
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
 
-static const char *
-written(struct arena *a, const struct sql_name *n)
-{
-	return n->schema ? arena_printf(a, "%s.%s", n->schema, n->name)
-			 : n->name;
-}
-
 /* A composite type counts as a relation here. */
 static struct err *
 find_column(
@@ -39,7 +32,7 @@ find_column(
 		return NULL;
 	return ERR(p->arena, ERRCODE_UNDEFINED_COLUMN,
 	    "column \"%s\" of relation \"%s\" does not exist", c->part,
-	    written(p->arena, &c->name));
+	    gw_written_name(p->arena, &c->name));
 }
 
 static struct err *
@@ -56,7 +49,7 @@ find_domain_check(
 		return NULL;
 	return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
 	    "constraint \"%s\" for domain %s does not exist", c->part,
-	    written(p->arena, &c->name));
+	    gw_written_name(p->arena, &c->name));
 }
 
 static struct err *
@@ -136,8 +129,8 @@ find(struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
 		    t->object->u.type.form == CL_DOMAIN)
 			return NULL;
 		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
-		    "\"%s%s\" is not a domain", written(p->arena, &c->name),
-		    c->array ? "[]" : "");
+		    "\"%s%s\" is not a domain",
+		    gw_written_name(p->arena, &c->name), c->array ? "[]" : "");
 	case SQL_OBJ_TABLE:
 	case SQL_OBJ_INDEX:
 	case SQL_OBJ_VIEW:

@@ -8,6 +8,7 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/relay/relay.h"
 #include "gateway/schema/pending_int.h"
+#include "gateway/schema/users.h"
 #include "gateway/worker/retry.h"
 
 #include <stdlib.h>
@@ -48,14 +49,6 @@ has_barrier(const struct gw_lock_request *r)
 	return false;
 }
 
-static int
-by_oid(const void *x, const void *y)
-{
-	const struct cl_relation_uses *a = x, *b = y;
-
-	return (a->oid > b->oid) - (a->oid < b->oid);
-}
-
 /* Returns once the nodes know all writes of the rows that locking clauses have
  * locked. A worker cannot wait while it handles a letter, so this polls. One
  * that is silent at `limit_us` is passed, and its commits wait at the barriers.
@@ -68,7 +61,7 @@ await_notes(const struct gw_user_wait *w, uint64_t limit_us)
 	    .relations = w->relations,
 	    .n_relations = w->n < CL_RELATIONS_MAX ? w->n : CL_RELATIONS_MAX};
 
-	qsort(w->relations, w->n, sizeof *w->relations, by_oid);
+	qsort(w->relations, w->n, sizeof *w->relations, gw_uses_by_oid);
 	for (unsigned tries = 1;; tries++) {
 		uint64_t until_us = s->deadline_us + CL_RELAY_SILENT_US;
 		const struct cl_relay_sent *sent;

@@ -72,8 +72,8 @@ pids_of(struct arena *a, const struct map *sessions)
 	return buf_view(&pids);
 }
 
-static int
-by_oid(const void *x, const void *y)
+int
+gw_uses_by_oid(const void *x, const void *y)
 {
 	const struct cl_relation_uses *a = x, *b = y;
 
@@ -86,7 +86,7 @@ merge_by_oid(struct cl_relation_uses *all, uint32_t count)
 {
 	uint32_t n = count > 0;
 
-	qsort(all, count, sizeof *all, by_oid);
+	qsort(all, count, sizeof *all, gw_uses_by_oid);
 	for (uint32_t i = 1; i < count; i++)
 		if (all[i].oid == all[n - 1].oid)
 			all[n - 1].uses |= all[i].uses;

@@ -42,19 +42,13 @@ put_columns(struct buf *b, const char *name, const struct cl_table *t,
 		    b, i ? NULL : name, cl_table_column_id(t, ids[i])->name);
 }
 
-static bool
-is_shown(const struct cl_column *c)
-{
-	return !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED));
-}
-
 bool
 gw_dump_creates_key(const struct cl_table *t)
 {
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
-		n += is_shown(&t->columns[i]);
+		n += sql_column_visible(&t->columns[i]);
 	return t->open || t->series.window_us || n + 2 > CL_COLUMNS_MAX;
 }
 
@@ -63,7 +57,8 @@ put_flagged(
     struct buf *b, const char *name, const struct cl_table *t, uint32_t flag)
 {
 	for (uint32_t i = 0; i < t->n_columns; i++) {
-		if (!is_shown(&t->columns[i]) || !(t->columns[i].flags & flag))
+		if (!sql_column_visible(&t->columns[i]) ||
+		    !(t->columns[i].flags & flag))
 			continue;
 		sql_annotation_put(b, name, t->columns[i].name);
 		name = NULL;
@@ -87,7 +82,7 @@ annotation(
 	}
 	put_flagged(&b, "mixed", t, CL_COL_MIXED);
 	for (uint32_t i = 0; t->open && i < t->n_columns; i++) {
-		if (!is_shown(&t->columns[i]) ||
+		if (!sql_column_visible(&t->columns[i]) ||
 		    t->columns[i].type != EX_UNKNOWN)
 			continue;
 		sql_annotation_put(&b, untyped, t->columns[i].name);
@@ -101,7 +96,7 @@ static const struct cl_column *
 first_column(const struct cl_table *t)
 {
 	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (is_shown(&t->columns[i]))
+		if (sql_column_visible(&t->columns[i]))
 			return &t->columns[i];
 	return NULL;
 }

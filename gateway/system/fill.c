@@ -6,6 +6,7 @@
 #include "expr/scalar/system_types.h"
 #include "gateway/session/context.h"
 #include "gateway/session/txn/txn_definitions.h"
+#include "gateway/system/caller.h"
 #include "gateway/system/postgres_17.h"
 #include "gateway/system/relation.h"
 #include "sql/access/need.h"
@@ -411,4 +412,18 @@ gw_caller_of(const struct ex_ctx *ctx, struct gw_caller *out)
 	    !sql_written_for(ctx->arena, &out->env, SQL_RELEASE_11))
 		out->env.notice = NULL;
 	return NULL;
+}
+
+void
+gw_set_nonempty(struct gw_fill *f, const char *column, struct str text)
+{
+	if (text.len)
+		gw_set_str(f, column, text);
+}
+
+void
+gw_set_time(struct gw_fill *f, const char *column, uint64_t wall_us)
+{
+	if (wall_us)
+		gw_set_int(f, column, gw_timestamp_of(wall_us));
 }

@@ -150,6 +150,10 @@ void gw_set_int(struct gw_fill *f, const char *column, int64_t i);
 void gw_set_bool(struct gw_fill *f, const char *column, bool b);
 void gw_set_char(struct gw_fill *f, const char *column, char c);
 void gw_set_str(struct gw_fill *f, const char *column, struct str s);
+/* Leaves the column NULL for 0. */
+void gw_set_time(struct gw_fill *f, const char *column, uint64_t wall_us);
+/* Leaves the column NULL for an empty text. */
+void gw_set_nonempty(struct gw_fill *f, const char *column, struct str text);
 /* NULL leaves the column as it is. */
 void gw_set_text(struct gw_fill *f, const char *column, const char *s);
 /* An array or vector of integers or OIDs; an array of strings. */

@@ -9,6 +9,7 @@
 #include "cluster/options.h"
 #include "expr/pushdown/reader.h"
 #include "expr/type.h"
+#include "sql/sql.h"
 
 #define ROWS_PER_TARGET  300u
 #define ROWS_MAX         150000u
@@ -46,12 +47,6 @@ sql_storage_number(struct str options, const char *name, double absent)
 	return absent;
 }
 
-static bool
-is_visible(const struct cl_column *c)
-{
-	return !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED));
-}
-
 /* As ex_table_read presents the values. */
 static uint32_t
 type_of(const struct cl_column *c)
@@ -65,7 +60,7 @@ is_wanted(const struct sql_analyze *how, const struct cl_column *c)
 {
 	bool listed = !how->n_columns;
 
-	if (!c || !is_visible(c))
+	if (!c || !sql_column_visible(c))
 		return false;
 	for (uint32_t i = 0; i < how->n_columns; i++)
 		listed |= str_eq(c->name, str_c(how->columns[i]));
@@ -118,7 +113,7 @@ list_ids(const struct cl_table *t, const struct cl_table *from, uint32_t *ids)
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		const struct cl_column *c = &t->columns[i];
 
-		if (!is_visible(c))
+		if (!sql_column_visible(c))
 			continue;
 		if (from != t)
 			c = cl_table_column(from, c->name);
@@ -173,7 +168,7 @@ make_vectors(struct run *r)
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		const struct cl_column *c = &t->columns[i];
 
-		if (is_visible(c))
+		if (sql_column_visible(c))
 			r->x.columns[i] =
 			    (struct sql_vector){type_of(c), c->collation,
 				arena_alloc_raw(
@@ -350,7 +345,7 @@ column_fits(const struct cl_table *t, const struct sql_column_statistics *s)
 {
 	const struct cl_column *c = cl_table_column_id(t, s->column);
 
-	return c && is_visible(c) && type_of(c) == s->values.type &&
+	return c && sql_column_visible(c) && type_of(c) == s->values.type &&
 	       c->collation == s->values.collation;
 }
 

@@ -22,13 +22,6 @@ group_of(const struct st_claims *c, uint16_t slot)
 	return st_group_find(c->node, c->placement->id, slot);
 }
 
-static void
-nothing_job(struct kv *kv, void *arg)
-{
-	(void)kv;
-	(void)arg;
-}
-
 struct st_unique_sort *
 st_unique_sort_new(struct arena *parent, const struct st_claims *c)
 {
@@ -53,10 +46,9 @@ st_unique_sort_new(struct arena *parent, const struct st_claims *c)
 	}
 	/* The watch misses the applies that are already in the engine. */
 	for (const struct st_span *x = c->spans; x < end; x++)
-		engine_run(c->node->engine,
-		    st_group_lane((struct st_gid){c->placement->id, x->slot,
-			c->placement->slots[x->slot].epoch}),
-		    ENGINE_READ, nothing_job, NULL);
+		st_lane_await(
+		    c->node, st_group_lane((struct st_gid){c->placement->id,
+				 x->slot, c->placement->slots[x->slot].epoch}));
 	return s;
 }
 

@@ -23,7 +23,6 @@
 #include "storage/runtime/identity.h"
 #include "storage/runtime/introduction.h"
 #include "storage/runtime/life.h"
-#include "storage/runtime/liveness.h"
 #include "storage/runtime/peer.h"
 #include "storage/runtime/record.h"
 #include "storage/txn/propose.h"

@@ -1,6 +1,7 @@
 #include "storage/member/readiness.h"
 
 #include "base/mutate.h"
+#include "cluster/publication.h"
 #include "cluster/voters.h"
 #include "storage/raft/link.h"
 #include "storage/raft/torn.h"
@@ -20,15 +21,6 @@ st_has_just_started(struct st_node *n, uint32_t member)
 	l = st_link_get(n, member);
 	return l->incarnation > 1 &&
 	       now < l->up_us + n->conf.leader_lease_us + RECONNECT_US;
-}
-
-static bool
-is_listed(const uint32_t *ids, uint32_t count, uint32_t member)
-{
-	for (uint32_t i = 0; i < count; i++)
-		if (ids[i] == member)
-			return true;
-	return false;
 }
 
 /* A node that has been replaced or abandoned has no readiness of its own that
@@ -91,16 +83,16 @@ group_waits(struct st_node *n, const struct cl_placement *p, uint16_t slot)
 	uint32_t from[CL_COPIES_MAX], to[CL_COPIES_MAX];
 	uint32_t n_from = cl_slot_from(&p->slots[slot], from);
 	uint32_t n_to = cl_slot_to(&p->slots[slot], to);
-	bool had = is_listed(from, n_from, n->id.member);
+	bool had = cl_ids_have(from, n_from, n->id.member);
 
-	if (n_to < CL_FEWEST_VOTERS || !is_listed(to, n_to, n->id.member) ||
+	if (n_to < CL_FEWEST_VOTERS || !cl_ids_have(to, n_to, n->id.member) ||
 	    (g && has_no_source(g, &p->slots[slot])))
 		return false;
 	/* With a voter down, the comparison of the logs would not end. */
 	if (had && st_torn_abstains(n, g) && reaches_all(n, &p->slots[slot]))
 		return true;
 	if (!g || !st_group_loaded(g) ||
-	    !is_listed(g->raft->members, g->raft->n_members, n->id.member))
+	    !cl_ids_have(g->raft->members, g->raft->n_members, n->id.member))
 		return !had && has_bare_quorum(n, from, n_from);
 	return g->incomplete || g->resync.damaged ||
 	       g->raft->applied < g->resync.behind ||

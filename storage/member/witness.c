@@ -4,7 +4,6 @@
 #include "cluster/adoption.h"
 #include "cluster/object_ids.h"
 #include "storage/member/mirrored.h"
-#include "storage/raft/replicate.h"
 #include "storage/runtime/catalog.h"
 #include "storage/runtime/record.h"
 #include "storage/serving/adopted.h"

@@ -1,7 +1,6 @@
 #include "storage/raft/config.h"
 
 #include "base/log.h"
-#include "cluster/ddl.h"
 #include "cluster/voters.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/driver.h"

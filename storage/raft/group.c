@@ -966,13 +966,6 @@ st_groups_close(struct st_node *n)
 	}
 }
 
-static void
-no_work(struct kv *kv, void *arg)
-{
-	(void)kv;
-	(void)arg;
-}
-
 /* Rows are written in the lanes of their groups. A table that is changing its
  * placement has writers in two. */
 void
@@ -990,7 +983,7 @@ st_groups_await_writers(struct st_node *n, struct arena *a)
 			lanes[count++] = st_group_lane(g->gid);
 	}
 	for (size_t i = 0; i < count; i++)
-		engine_run(n->engine, lanes[i], ENGINE_READ, no_work, NULL);
+		st_lane_await(n, lanes[i]);
 }
 
 void

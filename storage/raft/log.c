@@ -82,16 +82,6 @@ append_job(struct kv *kv, void *arg)
 }
 
 static struct str
-log_key(struct arena *a, struct st_gid gid, uint64_t index)
-{
-	struct buf b;
-
-	buf_init(&b, a);
-	st_key_log(&b, gid, index);
-	return buf_view(&b);
-}
-
-static struct str
 bytes_of(struct st_log_item *item)
 {
 	return item->kind == ST_LOG_ENTRY
@@ -158,7 +148,7 @@ encode_entry(struct arena *a, struct step *s, struct str bytes)
 	bool first = !s->key.len;
 
 	if (first)
-		s->key = log_key(a, s->gid, s->index);
+		s->key = st_logfile_key(a, s->gid, s->index);
 	if (s->count == 1) {
 		s->value = bytes;
 		return;
@@ -309,8 +299,8 @@ take_trims(struct st_log *l, struct batch *b)
 		    &b->cap_trims, sizeof *b->trims);
 		t = &b->trims[b->n_trims++];
 		/* A run that goes on above that stays, and so does its key. */
-		t->from = log_key(b->arena, g->gid, g->erased + 1);
-		t->to = log_key(b->arena, g->gid, erased + 1);
+		t->from = st_logfile_key(b->arena, g->gid, g->erased + 1);
+		t->to = st_logfile_key(b->arena, g->gid, erased + 1);
 		g->erased = erased;
 	}
 }

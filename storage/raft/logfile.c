@@ -3,8 +3,8 @@
 #include "base/mutate.h"
 #include "storage/state/logrun.h"
 
-static struct str
-key_of(struct arena *a, struct st_gid gid, uint64_t index)
+struct str
+st_logfile_key(struct arena *a, struct st_gid gid, uint64_t index)
 {
 	struct buf b;
 
@@ -33,7 +33,8 @@ st_logfile_read(struct kv *kv, struct arena *a, struct st_gid gid,
 {
 	struct kv_cur *c = kv_open(kv, KV_LOG);
 	struct str k, v, entry;
-	bool more = kv_seek(c, key_of(a, gid, from), &k, &v), sound = true;
+	bool more = kv_seek(c, st_logfile_key(a, gid, from), &k, &v),
+	     sound = true;
 	struct st_run run;
 	uint64_t last;
 
@@ -77,7 +78,7 @@ head_of_run(struct kv *kv, struct arena *a, struct st_gid gid, uint64_t from)
 	uint64_t last;
 
 	buf_init(&head, a);
-	if (kv_seek(c, key_of(a, gid, from), &k, &v) &&
+	if (kv_seek(c, st_logfile_key(a, gid, from), &k, &v) &&
 	    index_of(k, gid, &last) && st_run_open(&run, last, v) &&
 	    run.index < from) {
 		st_run_begin(&head, from - run.index);
@@ -94,8 +95,8 @@ st_logfile_truncate(
 {
 	struct str head = head_of_run(kv, a, gid, from);
 
-	kv_del_range(
-	    kv, KV_LOG, key_of(a, gid, from), key_of(a, gid, UINT64_MAX));
+	kv_del_range(kv, KV_LOG, st_logfile_key(a, gid, from),
+	    st_logfile_key(a, gid, UINT64_MAX));
 	if (head.len && !mutate("run_truncated_whole"))
-		kv_put(kv, KV_LOG, key_of(a, gid, from - 1), head);
+		kv_put(kv, KV_LOG, st_logfile_key(a, gid, from - 1), head);
 }

@@ -7,6 +7,7 @@
 #include "base/engine.h"
 #include "storage/state/ids.h"
 
+struct str st_logfile_key(struct arena *a, struct st_gid gid, uint64_t index);
 /* Calls fn for the entries from index `from` on, in order, until it returns
  * false. The bytes are valid during the call. Returns false if a record is
  * malformed. */

@@ -337,14 +337,6 @@ can_wait(const struct st_group *g)
 	       g->raft->applied >= g->moved_at;
 }
 
-static uint32_t
-table_of(const struct cl_write *w)
-{
-	struct cur key = cur_of(w->key);
-
-	return cur_be32(&key);
-}
-
 static bool
 is_young_build(const struct st_group *g, uint32_t id)
 {
@@ -372,11 +364,11 @@ is_load(const struct st_group *g, uint64_t index)
 
 	if (e->kind != ST_ENTRY_PROPOSAL || !e->n_writes || e->n_riders)
 		return false;
-	table = table_of(e->writes);
+	table = st_key_table(e->writes[0].key);
 	if (!is_young_build(g, table))
 		return false;
 	for (uint32_t i = 1; index > g->pace->last_load && i < e->n_writes; i++)
-		if (table_of(&e->writes[i]) != table)
+		if (st_key_table(e->writes[i].key) != table)
 			return false;
 	return true;
 }

@@ -4,7 +4,6 @@
 #include "storage/raft/apply.h"
 #include "storage/read/snapshot.h"
 #include "storage/runtime/catalog.h"
-#include "storage/runtime/liveness.h"
 #include "storage/state/txns.h"
 
 static void

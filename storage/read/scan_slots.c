@@ -16,7 +16,6 @@
 #include "storage/rows/unapplied.h"
 #include "storage/runtime/catalog.h"
 #include "storage/runtime/dropped.h"
-#include "storage/runtime/liveness.h"
 #include "storage/txn/settle.h"
 
 #define COUNTER_STEPS_MAX 12

@@ -17,14 +17,6 @@
 #define INVENTORY_SKIPS (ST_SLICE_SKIPS * 3 / 4)
 #define INSTALL_SKIPS   (ST_SLICE_SKIPS * 4)
 
-static uint32_t
-table_of(struct str key)
-{
-	struct cur c = cur_of(key);
-
-	return cur_be32(&c);
-}
-
 /* In a trusted pass, the kept rows lack their entries in such an index. */
 static bool
 is_unfilled(struct kv *kv, struct arena *a, uint32_t index, struct st_gid gid)
@@ -47,7 +39,7 @@ is_worth_counting(struct kv *kv, const struct st_inventory *x, struct str after,
 
 	if (x->mode != ST_PASS_TRUSTED || upto.len > CL_KEY_MAX)
 		return false;
-	while ((def = cl_index_each(x->catalog, table_of(after), &at)))
+	while ((def = cl_index_each(x->catalog, st_key_table(after), &at)))
 		if (is_unfilled(kv, x->arena, def->id, x->gid) &&
 		    !mutate("unfilled_table_skipped"))
 			return false;
@@ -61,14 +53,14 @@ is_worth_counting(struct kv *kv, const struct st_inventory *x, struct str after,
 static struct str
 countable_end(const struct st_inventory *x)
 {
-	uint32_t table = table_of(x->after);
+	uint32_t table = st_key_table(x->after);
 	struct cl_key_range own;
 	struct cl_extent e;
 	struct str from;
 	struct buf end;
 
 	if (x->after.len == sizeof table)
-		return st_page_table_start(x->arena, table + 1);
+		return st_key_table_start(x->arena, table + 1);
 	if (!cl_key_is_ordered(x->after))
 		return STR_NONE;
 	e = st_extent_of(x->catalog, x->gid, table);
@@ -115,12 +107,12 @@ take_checksum(struct kv *kv, struct st_inventory *x)
 static bool
 stops_before(struct kv *kv, struct st_inventory *x, uint32_t table)
 {
-	struct str start = st_page_table_start(x->arena, table);
+	struct str start = st_key_table_start(x->arena, table);
 	struct st_count count;
 
 	if (cl_key_cmp(start, x->after) <= 0 ||
 	    !is_worth_counting(
-		kv, x, start, st_page_table_start(x->arena, table + 1), &count))
+		kv, x, start, st_key_table_start(x->arena, table + 1), &count))
 		return false;
 	x->upto = start;
 	return true;
@@ -348,7 +340,7 @@ complete_entries(
 	uint32_t n = 0;
 
 	st_indexes_open(
-	    &x, b->arena, b->catalog, table_of(row->key), b->gid.slot);
+	    &x, b->arena, b->catalog, st_key_table(row->key), b->gid.slot);
 	for (uint32_t i = 0; i < x.n; i++)
 		if (in->inventory->mode == ST_PASS_CHECKED ||
 		    is_unfilled(b->kv, b->arena, x.list[i].def->id, b->gid))
@@ -424,10 +416,10 @@ st_inventory_install(const struct st_inventory *x, struct st_books *b,
 	if (!read_stored(&in, after, upto))
 		return false;
 	for (uint32_t i = 0, end = 0; i < in.n; i = end) {
-		uint32_t table = table_of(in.rows[i].key);
+		uint32_t table = st_key_table(in.rows[i].key);
 		bool lacks_entries;
 
-		while (end < in.n && table_of(in.rows[end].key) == table)
+		while (end < in.n && st_key_table(in.rows[end].key) == table)
 			end++;
 		lacks_entries =
 		    complete_entries(&in, in.rows + i, in.rows + end);

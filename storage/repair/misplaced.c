@@ -20,14 +20,6 @@
 
 /* ---- the keys that can exist ---- */
 
-static uint32_t
-id_of(struct str key)
-{
-	struct cur c = cur_of(key);
-
-	return cur_be32(&c);
-}
-
 static const struct cl_placement *
 placement_of(const struct cl_catalog *c, uint32_t table)
 {
@@ -42,8 +34,8 @@ bool
 st_group_of_stored(
     const struct cl_catalog *c, struct str key, struct st_gid *gid)
 {
-	const struct cl_placement *p = placement_of(c, id_of(key));
-	const struct cl_shards *shards = cl_shards_of(c, id_of(key));
+	const struct cl_placement *p = placement_of(c, st_key_table(key));
+	const struct cl_shards *shards = cl_shards_of(c, st_key_table(key));
 	uint32_t table;
 	uint16_t slot, group;
 	struct str pk;
@@ -143,8 +135,8 @@ search_job(struct kv *kv, void *arg)
 	s->n = 0;
 	for (uint32_t i = 0; more && i < SEEKS_MAX && s->n < SUSPECTS_MAX;
 	     i++) {
-		struct cl_key_range keys = possible_keys(s, id_of(k));
-		struct str end = end_of_id(s, id_of(k));
+		struct cl_key_range keys = possible_keys(s, st_key_table(k));
+		struct str end = end_of_id(s, st_key_table(k));
 
 		if (is_within(keys, k)) {
 			more = kv_seek(c, keys.end, &k, &v);
@@ -175,7 +167,7 @@ confirm(struct st_node *n, struct search *s)
 	for (uint32_t i = 0; i < suspects; i++) {
 		const struct cl_row r = s->suspects[i];
 
-		if (!is_within(possible_keys(s, id_of(r.key)), r.key))
+		if (!is_within(possible_keys(s, st_key_table(r.key)), r.key))
 			s->suspects[s->n++] = r;
 	}
 	return true;
@@ -213,7 +205,7 @@ save(struct st_node *n, const struct search *s)
 	if (j->error)
 		LOG(n->world, LOG_ERROR, "scrub", "misplaced",
 		    "id=%u: could not save a row with a damaged key: %s",
-		    id_of(s->suspects->key), j->error->message);
+		    st_key_table(s->suspects->key), j->error->message);
 	return !j->error;
 }
 
@@ -240,7 +232,7 @@ blame_origin(struct st_node *n, const struct search *s, struct cl_row row)
 	for (uint32_t i = 0; key.len >= CL_KEY_PREFIX && i < 4 * 256; i++) {
 		memcpy(bytes, row.key.p, sizeof(uint32_t));
 		bytes[i / 256] = (uint8_t)i;
-		if (!placement_of(s->catalog, id_of(key)) ||
+		if (!placement_of(s->catalog, st_key_table(key)) ||
 		    !kv_checksum_matches(key, row.value))
 			continue;
 		if (cl_key_is_interleaved(key))
@@ -272,7 +264,7 @@ remove_some(struct st_node *n, struct search *s, bool blames)
 		return false;
 	metric_inc(M_NODE_SCRUB_DIFFERENCES);
 	LOG(n->world, LOG_ERROR, "scrub", "misplaced", "id=%u count=%u: %s",
-	    id_of(s->suspects->key), s->n,
+	    st_key_table(s->suspects->key), s->n,
 	    s->file == KV_ROWS ? "moved rows with damaged keys to misplaced/"
 			       : "removed index entries with damaged keys");
 	return true;

@@ -34,16 +34,6 @@ st_page_bytes(const struct cl_resync_page *page)
 
 /* ---- counters ---- */
 
-struct str
-st_page_table_start(struct arena *a, uint32_t table)
-{
-	struct buf b;
-
-	buf_init(&b, a);
-	buf_be32(&b, table);
-	return buf_view(&b);
-}
-
 static struct st_count
 count_stored(struct kv *kv, struct arena *a, uint32_t table,
     const struct cl_extent *e, struct cl_key_range wanted)
@@ -74,7 +64,7 @@ st_page_count(struct kv *kv, struct arena *a, const struct cl_catalog *c,
 	    !st_slice_has(c, gid, table))
 		return false;
 	e = st_extent_of(c, gid, table);
-	if (!key.left && str_eq(upto, st_page_table_start(a, table + 1))) {
+	if (!key.left && str_eq(upto, st_key_table_start(a, table + 1))) {
 		*out = st_count_extent(kv, a, table, &e);
 		return true;
 	}

@@ -12,8 +12,6 @@
 
 /* Unlike cl_row_digest it covers the whole value, so a corrupt row differs. */
 uint64_t st_page_digest(struct str key, struct str value);
-/* The key that stands between a table's rows and those of lower ids. */
-struct str st_page_table_start(struct arena *a, uint32_t table);
 /* Gets the figures of the group's rows in (after, upto] from the counters.
  * Returns false unless that is a whole table, from its start to the next, or
  * lies within an ordered one. */

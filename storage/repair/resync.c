@@ -627,13 +627,6 @@ adopt(struct pull *p, struct state *s)
 	return ok;
 }
 
-static void
-no_job(struct kv *kv, void *arg)
-{
-	(void)kv;
-	(void)arg;
-}
-
 /* Rows of these slots may have been another group's. That group's jobs under
  * way may go by an older catalog, and must not come after the new rows. */
 void
@@ -652,9 +645,8 @@ st_pull_await_others(struct pull *p)
 			other = st_group_find(p->node, o->id, (uint16_t)i);
 			if (other && other != p->group &&
 			    st_group_loaded(other))
-				engine_run(p->node->engine,
-				    st_group_lane(other->gid), ENGINE_READ,
-				    no_job, NULL);
+				st_lane_await(
+				    p->node, st_group_lane(other->gid));
 		}
 }
 

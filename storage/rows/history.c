@@ -9,6 +9,7 @@
 #include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/history_pack.h"
+#include "storage/state/ids.h"
 
 #define ID_BYTES    4u
 #define STAMP_BYTES 8u
@@ -34,14 +35,6 @@ st_history_head(
 	buf_be32(b, id);
 	buf_be32(b, epoch);
 	buf_u8(b, (uint8_t)kind);
-}
-
-static uint32_t
-id_of(struct str key)
-{
-	struct cur c = cur_of(key);
-
-	return cur_be32(&c);
 }
 
 static cl_stamp
@@ -72,7 +65,8 @@ head_in(uint8_t *out, uint32_t id, uint32_t epoch, enum st_history_kind kind)
 static void
 row_record_key(struct buf *b, struct str key, cl_stamp time, cl_stamp stamp)
 {
-	st_history_head(b, id_of(key), st_history_epoch(time), ST_HISTORY_ROW);
+	st_history_head(
+	    b, st_key_table(key), st_history_epoch(time), ST_HISTORY_ROW);
 	buf_u8(b, (uint8_t)(time >> ST_PERIOD_SHIFT) % ST_PERIODS);
 	buf_str(b, str_skip(key, ID_BYTES));
 	buf_be64(b, stamp);
@@ -261,7 +255,7 @@ entry_record(struct buf *b, struct str key, struct str value, cl_stamp stamp)
 	size_t len;
 
 	st_history_head(
-	    b, id_of(key), st_history_epoch(stamp), ST_HISTORY_ENTRY);
+	    b, st_key_table(key), st_history_epoch(stamp), ST_HISTORY_ENTRY);
 	buf_be16(b, cl_key_is_interleaved(key) ? CL_SLOT_INTERLEAVED
 					       : cl_key_slot_of(key));
 	buf_str(b, str_skip(key, CL_KEY_PREFIX));
@@ -375,9 +369,9 @@ st_history_next_epoch(
 
 	st_history_head(scratch, id, epoch, ST_HISTORY_CHANGES);
 	if (!kv_seek(c, buf_view(scratch), &k, &v) || k.len < ST_HISTORY_HEAD ||
-	    id_of(k) != id)
+	    st_key_table(k) != id)
 		return UINT32_MAX;
-	return id_of(str_skip(k, ID_BYTES));
+	return st_key_table(str_skip(k, ID_BYTES));
 }
 
 /* A unique index also has the records of its entry rows in each epoch. */
@@ -392,9 +386,9 @@ st_history_next_run(struct kv_cur *c, struct buf *scratch, uint32_t index,
 
 		st_history_head(scratch, index, epoch, ST_HISTORY_ENTRY);
 		if (!kv_seek(c, buf_view(scratch), &k, &v) ||
-		    k.len < ST_HISTORY_HEAD || id_of(k) != index)
+		    k.len < ST_HISTORY_HEAD || st_key_table(k) != index)
 			return UINT32_MAX;
-		epoch = id_of(str_skip(k, ID_BYTES));
+		epoch = st_key_table(str_skip(k, ID_BYTES));
 		kind = (uint8_t)k.p[ST_HISTORY_HEAD - 1];
 		if (kind == ST_HISTORY_ENTRY)
 			break;
@@ -461,7 +455,8 @@ st_history_next_id(struct kv *kv, uint32_t id)
 	struct str k, v;
 
 	put_be(from, id, sizeof from);
-	id = kv_seek(c, str_of(from, sizeof from), &k, &v) ? id_of(k) : 0;
+	id =
+	    kv_seek(c, str_of(from, sizeof from), &k, &v) ? st_key_table(k) : 0;
 	kv_close(c);
 	return id;
 }
@@ -479,7 +474,7 @@ remove_slice(
 
 	*more = kv_seek(c, from, &k, &v) && str_cmp(k, to) < 0;
 	while (*more && records++ < PRUNE_RECORDS && bytes < PRUNE_BYTES) {
-		epoch = id_of(str_skip(k, ID_BYTES));
+		epoch = st_key_table(str_skip(k, ID_BYTES));
 		bytes += k.len + v.len;
 		*more = kv_next(c, &k, &v) && str_cmp(k, to) < 0;
 	}

@@ -8,6 +8,7 @@
 #include "storage/engine/kv.h"
 #include "storage/rows/history_delta.h"
 #include "storage/rows/history_int.h"
+#include "storage/state/ids.h"
 
 #define ID_BYTES 4u
 #define EPOCH    ((cl_stamp)1 << ST_EPOCH_SHIFT)
@@ -24,19 +25,11 @@
 static const uint8_t tombstone[CL_ROW_HEADER] = {
     CL_ROW_FORMAT, CL_ROW_TOMBSTONE};
 
-static uint32_t
-table_of(struct str key)
-{
-	struct cur c = cur_of(key);
-
-	return cur_be32(&c);
-}
-
 static struct str
 milestone_key(struct buf *b, struct str key, cl_stamp boundary)
 {
-	st_history_head(
-	    b, table_of(key), st_history_epoch(boundary), ST_HISTORY_MILESTONE);
+	st_history_head(b, st_key_table(key), st_history_epoch(boundary),
+	    ST_HISTORY_MILESTONE);
 	buf_be32(b, (uint32_t)(boundary % EPOCH));
 	buf_str(b, str_skip(key, ID_BYTES));
 	return buf_view(b);
@@ -76,7 +69,7 @@ st_chain_mark(const struct st_history *h, struct kv *kv, struct buf *scratch,
 	boundary = widest_boundary(head.stamp, stamp, &width);
 	if (width < (stamp - head.stamp) * (wide ? WIDE_SPACING : SPACING) ||
 	    (!wide && width < EPOCH) || !st_history_epoch(boundary) ||
-	    boundary <= st_history_horizon(h, kv, table_of(old->key)))
+	    boundary <= st_history_horizon(h, kv, st_key_table(old->key)))
 		return false;
 	len = milestone_key(scratch, old->key, boundary).len;
 	buf_be64(scratch, stamp);

@@ -346,12 +346,6 @@ known_at(struct st_node *n, const struct cl_slot_map *voters)
 
 /* ---- what may be removed ---- */
 
-static cl_stamp
-lower(cl_stamp x, cl_stamp y)
-{
-	return x < y ? x : y;
-}
-
 static struct cl_lowest_hold
 lowest_here(struct st_node *n, bool with_restart)
 {
@@ -367,9 +361,9 @@ lowest_here(struct st_node *n, bool with_restart)
 
 		if (!h->m.stamp || (h->m.id == RESTART_ID && !with_restart))
 			continue;
-		least.stamp = lower(least.stamp, h->m.stamp);
+		least.stamp = cl_stamp_min(least.stamp, h->m.stamp);
 		if (h->m.keeps_dropped)
-			least.dropped = lower(least.dropped, h->m.stamp);
+			least.dropped = cl_stamp_min(least.dropped, h->m.stamp);
 	}
 	return least;
 }
@@ -416,8 +410,9 @@ knowledge_of(struct st_node *n)
 		if (v->member != voters->members[i] || !v->asked ||
 		    v->asked + ANSWER_AGE < k.at || mutate("only_own_holds"))
 			continue;
-		k.least.stamp = lower(k.least.stamp, v->lowest.stamp);
-		k.least.dropped = lower(k.least.dropped, v->lowest.dropped);
+		k.least.stamp = cl_stamp_min(k.least.stamp, v->lowest.stamp);
+		k.least.dropped =
+		    cl_stamp_min(k.least.dropped, v->lowest.dropped);
 	}
 	if (mutate("pruned_while_cut_off"))
 		k.at = UINT64_MAX;
@@ -441,7 +436,7 @@ st_holds_keep_dropped(struct st_node *n)
 {
 	struct knowledge k = knowledge_of(n);
 
-	return lower(k.least.dropped, k.at);
+	return cl_stamp_min(k.least.dropped, k.at);
 }
 
 cl_stamp
@@ -471,6 +466,6 @@ st_holds_cut(struct st_node *n)
 	/* A hold may last for days, and the other replicas honour it. */
 	if (!engine_writable(n->engine))
 		return now > age ? now - age : 0;
-	now = lower(st_expiry_now(n, cl_stamp_us(age)), k.at);
-	return lower(k.least.stamp, now > age ? now - age : 0);
+	now = cl_stamp_min(st_expiry_now(n, cl_stamp_us(age)), k.at);
+	return cl_stamp_min(k.least.stamp, now > age ? now - age : 0);
 }

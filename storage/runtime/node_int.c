@@ -89,3 +89,16 @@ st_engine_config(const struct st_conf *conf)
 	    .inline_reads = conf->inline_reads,
 	    .inline_writes = conf->inline_writes};
 }
+
+static void
+no_work(struct kv *kv, void *arg)
+{
+	(void)kv;
+	(void)arg;
+}
+
+void
+st_lane_await(struct st_node *n, uint64_t lane)
+{
+	engine_run(n->engine, lane, ENGINE_READ, no_work, NULL);
+}

@@ -274,6 +274,9 @@ void st_rest_until(struct st_node *n, uint64_t until_us);
 bool st_rest_while(struct st_node *n, uint64_t until_us, const uint64_t *option,
     uint64_t value);
 
+/* In a fiber: waits for the jobs that are in that lane of the engine now. */
+void st_lane_await(struct st_node *n, uint64_t lane);
+
 struct engine_config st_engine_config(const struct st_conf *conf);
 
 static inline struct cl_instant

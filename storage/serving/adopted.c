@@ -1,6 +1,5 @@
 #include "storage/serving/adopted.h"
 
-#include "base/log.h"
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
 #include "cluster/transfer.h"

@@ -4,14 +4,6 @@
 #include "cluster/chunk.h"
 #include "storage/serving/adopted.h"
 
-static uint32_t
-table_of(struct str key)
-{
-	struct cur c = cur_of(key);
-
-	return cur_be32(&c);
-}
-
 static const struct cl_shard *
 shard_of(const struct cl_shards *m, struct str key)
 {
@@ -64,7 +56,7 @@ st_ownership_key(const struct st_ownership *o, struct str key)
 enum cl_refusal
 st_owns_key(const struct st_group *g, struct str key)
 {
-	struct st_ownership o = st_ownership_of(g, table_of(key));
+	struct st_ownership o = st_ownership_of(g, st_key_table(key));
 
 	return st_ownership_key(&o, key);
 }
@@ -116,8 +108,8 @@ st_keys_depart(const struct st_group *g, struct str first, struct str last)
 		return false;
 	/* All chunks sort after all rows. */
 	if (cl_key_is_chunk(first) != cl_key_is_chunk(last))
-		return st_table_departs(g, table_of(first));
-	m = cl_shards_of(g->node->catalog.snap, table_of(first));
+		return st_table_departs(g, st_key_table(first));
+	m = cl_shards_of(g->node->catalog.snap, st_key_table(first));
 	return any_departs(g, m, shard_of(m, first), shard_of(m, last));
 }
 

@@ -216,3 +216,13 @@ st_key_backfill(struct buf *b, uint32_t index, uint16_t slot)
 	buf_be32(b, index);
 	buf_be16(b, slot);
 }
+
+struct str
+st_key_table_start(struct arena *a, uint32_t table)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_be32(&b, table);
+	return buf_view(&b);
+}

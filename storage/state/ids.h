@@ -93,6 +93,18 @@ void st_gid_put(struct buf *b, struct st_gid g);
 bool st_gid_get(struct cur *c, struct st_gid *g);
 bool st_gid_eq(struct st_gid a, struct st_gid b);
 
+/* The id with which a row key begins; 0 if the key is too short. */
+static inline uint32_t
+st_key_table(struct str key)
+{
+	struct cur c = cur_of(key);
+
+	return cur_be32(&c);
+}
+
+/* The lowest key with that id. */
+struct str st_key_table_start(struct arena *a, uint32_t table);
+
 void st_key_log(struct buf *b, struct st_gid g, uint64_t index);
 void st_key_group(struct buf *b, struct st_gid g);
 void st_key_members(struct buf *b, struct st_gid g);

@@ -58,12 +58,6 @@ end_of(const struct st_node *n, struct str key)
 }
 
 static cl_stamp
-earlier(cl_stamp x, cl_stamp y)
-{
-	return x < y ? x : y;
-}
-
-static cl_stamp
 later(cl_stamp x, cl_stamp y)
 {
 	return x > y ? x : y;
@@ -194,7 +188,7 @@ static cl_stamp
 note_removal(const struct st_node *n, struct str key)
 {
 	struct table *t = table_of(n, st_table_of_key(key));
-	cl_stamp end = t->end ? earlier(t->end, *end_of(n, key)) : 0;
+	cl_stamp end = t->end ? cl_stamp_min(t->end, *end_of(n, key)) : 0;
 
 	keep_quiet(n, t, end && end >= st_now(n) ? LONG_QUIET_US : QUIET_US);
 	return mutate("key_leases_ignored") ? 0 : end;
@@ -212,7 +206,8 @@ await_end(struct st_node *n, cl_stamp end)
 	metric_inc(M_NODE_KEY_LEASE_WAITS);
 	fiber_sleep(n->world,
 	    world_mono_us(n->world) +
-		(CL_STAMP_MS(earlier(end - now, CL_KEY_LEASE)) + 1) * 1000);
+		(CL_STAMP_MS(cl_stamp_min(end - now, CL_KEY_LEASE)) + 1) *
+		    1000);
 }
 
 cl_stamp
@@ -281,7 +276,7 @@ st_key_leases_inherit(struct st_node *n, uint32_t table, cl_stamp end)
 	struct table *t = table_of(n, table);
 
 	t->inherited =
-	    later(t->inherited, earlier(end, st_now(n) + CL_KEY_LEASE));
+	    later(t->inherited, cl_stamp_min(end, st_now(n) + CL_KEY_LEASE));
 }
 
 void

@@ -115,16 +115,6 @@ st_copies_of_rows(struct st_copies *c, const struct st_tenure *t,
 	st_claims_list(c, t, f);
 }
 
-static struct str
-table_key(struct arena *a, uint32_t table)
-{
-	struct buf b;
-
-	buf_init(&b, a);
-	buf_be32(&b, table);
-	return buf_view(&b);
-}
-
 void
 st_copies_of_leases(struct st_copies *c, struct st_node *n)
 {
@@ -133,7 +123,7 @@ st_copies_of_leases(struct st_copies *c, struct st_node *n)
 
 	for (uint32_t table = 0; (lease.token = st_key_leases_next(n, &table));
 	     table++) {
-		lease.key = table_key(c->arena, table);
+		lease.key = st_key_table_start(c->arena, table);
 		st_copies_add(c, lease);
 	}
 }

@@ -35,14 +35,6 @@ changes_row(const struct cl_write *w)
 	return w->kind != CL_WRITE_LOCK && w->key.len >= CL_KEY_PREFIX;
 }
 
-static uint32_t
-table_of(const struct cl_write *w)
-{
-	struct cur key = cur_of(w->key);
-
-	return cur_be32(&key);
-}
-
 /* The history of a table or index grows at its end. */
 static void
 prefetch_history(struct kv *kv, struct arena *a, uint32_t id)
@@ -105,8 +97,8 @@ entries_job(struct kv *kv, void *arg)
 		if ((w->kind != CL_WRITE_PUT && w->kind != CL_WRITE_DELETE) ||
 		    !changes_row(w) || cl_key_is_chunk(w->key))
 			continue;
-		if (table != table_of(w)) {
-			table = table_of(w);
+		if (table != st_key_table(w->key)) {
+			table = st_key_table(w->key);
 			arena_reset(j->arena);
 			st_indexes_open(
 			    &x, j->arena, j->catalog, table, j->group);
@@ -131,9 +123,9 @@ rows_job(struct kv *kv, void *arg)
 		if (!changes_row(w))
 			continue;
 		kv_prefetch(kv, KV_ROWS, w->key);
-		if (table == table_of(w))
+		if (table == st_key_table(w->key))
 			continue;
-		table = table_of(w);
+		table = st_key_table(w->key);
 		prefetch_history(kv, j->arena, table);
 		j->indexed |=
 		    cl_index_each(j->catalog, table, &(size_t){0}) != NULL;

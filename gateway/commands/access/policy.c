@@ -1,6 +1,7 @@
 #include "gateway/commands/access/policy.h"
 
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "cluster/roles.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/depend.h"
@@ -286,15 +287,6 @@ gw_alter_row_security(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 
 /* ---- roles ---- */
 
-static bool
-is_among(const uint32_t *ids, uint32_t n, uint32_t id)
-{
-	for (uint32_t i = 0; i < n; i++)
-		if (ids[i] == id)
-			return true;
-	return false;
-}
-
 void
 gw_policies_forget(
     struct gw_change *ch, uint32_t database, const uint32_t *roles, uint32_t n)
@@ -311,7 +303,7 @@ gw_policies_forget(
 		o.u.policy.roles = left;
 		o.u.policy.n_roles = 0;
 		for (uint32_t i = 0; i < p->n_roles; i++)
-			if (!is_among(roles, n, p->roles[i]))
+			if (!cl_ids_have(roles, n, p->roles[i]))
 				left[o.u.policy.n_roles++] = p->roles[i];
 		if (o.u.policy.n_roles == p->n_roles || !table ||
 		    table->u.table.database != database)

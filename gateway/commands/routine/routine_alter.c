@@ -1,4 +1,5 @@
 /* ALTER, COMMENT ON and DROP of functions, procedures and aggregates. */
+#include "gateway/commands/define/define.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/commands/target.h"
@@ -23,27 +24,21 @@ gw_routine_find(struct gw_portal *p, const struct sql_signature *sig,
 	return NULL;
 }
 
-static const char *
-written(struct arena *a, const struct sql_name *n)
-{
-	return n->schema ? arena_printf(a, "%s.%s", n->schema, n->name)
-			 : n->name;
-}
-
 static struct err *
 must_own(struct gw_portal *p, const struct sql_signature *sig,
     const struct cl_routine *f)
 {
 	return gw_must_own(&p->stmt, p->arena, f->owner,
 	    sql_routine_word(p->st->stmt->u.routine->word),
-	    str_c(written(p->arena, &sig->name)));
+	    str_c(gw_written_name(p->arena, &sig->name)));
 }
 
 static struct err *
 is_aggregate(struct gw_portal *p, const struct sql_signature *sig)
 {
 	return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
-	    "\"%s\" is an aggregate function", written(p->arena, &sig->name));
+	    "\"%s\" is an aggregate function",
+	    gw_written_name(p->arena, &sig->name));
 }
 
 /* ---- ALTER ---- */
@@ -194,14 +189,14 @@ notice_skipped(
 
 		if (!sig->args[i].in)
 			continue;
-		buf_printf(&b, "%s%s%s", comma, written(p->arena, &t->name),
-		    t->dims ? "[]" : "");
+		buf_printf(&b, "%s%s%s", comma,
+		    gw_written_name(p->arena, &t->name), t->dims ? "[]" : "");
 		comma = ",";
 	}
 	gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 	    "%s %s(%s) does not exist, skipping",
 	    sql_routine_word(p->st->stmt->u.routine->word),
-	    written(p->arena, &sig->name), buf_cstr(&b));
+	    gw_written_name(p->arena, &sig->name), buf_cstr(&b));
 }
 
 /* *out is NULL if IF EXISTS skips the routine. */

@@ -1,5 +1,6 @@
 /* UNIQUE and PRIMARY KEY constraints of tables that are there: each is a unique
  * index of its name. */
+#include "cluster/publication.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/ddl_int.h"
@@ -107,15 +108,6 @@ refuse_nulls(struct gw_altering *x, struct gw_add_unique *add)
 	x->table->columns = columns;
 }
 
-static bool
-among(const uint32_t *ids, uint32_t n, uint32_t id)
-{
-	for (uint32_t i = 0; i < n; i++)
-		if (ids[i] == id)
-			return true;
-	return false;
-}
-
 /* But for those of the key that another statement has made meanwhile. */
 static void
 allow_nulls(struct gw_change *ch, const struct gw_add_unique *add,
@@ -129,8 +121,9 @@ allow_nulls(struct gw_change *ch, const struct gw_add_unique *add,
 	columns = arena_dup(
 	    ch->own, o.u.table.columns, o.u.table.n_columns * sizeof *columns);
 	for (uint32_t k = 0; k < o.u.table.n_columns; k++)
-		if (among(add->nullable, add->n_nullable, columns[k].id) &&
-		    !among(key.columns, key.n, columns[k].id))
+		if (cl_ids_have(
+			add->nullable, add->n_nullable, columns[k].id) &&
+		    !cl_ids_have(key.columns, key.n, columns[k].id))
 			columns[k].flags &= ~CL_COL_NOT_NULL;
 	o.u.table.columns = columns;
 	cl_ddl_replace(ch->ddl, &o);

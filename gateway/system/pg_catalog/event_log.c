@@ -8,13 +8,6 @@
 
 #define PAGE_EVENTS 500u
 
-static void
-set_text(struct gw_fill *f, const char *column, struct str text)
-{
-	if (text.len)
-		gw_set_str(f, column, text);
-}
-
 static struct err *
 emit(struct gw_fill *f, int64_t number, struct str row)
 {
@@ -35,13 +28,13 @@ emit(struct gw_fill *f, int64_t number, struct str row)
 	    f, "restore_to", gw_timestamp_of(cl_event_before_us(&e, written)));
 	gw_set_text(f, "category", cl_event_category_name(e.category));
 	gw_set_str(f, "command", e.command);
-	set_text(f, "objects", e.objects);
-	set_text(f, "statement", e.statement);
-	set_text(f, "usename", e.user);
-	set_text(f, "rolname", e.role);
-	set_text(f, "datname", e.database);
-	set_text(f, "client", e.client);
-	set_text(f, "application_name", e.application);
+	gw_set_nonempty(f, "objects", e.objects);
+	gw_set_nonempty(f, "statement", e.statement);
+	gw_set_nonempty(f, "usename", e.user);
+	gw_set_nonempty(f, "rolname", e.role);
+	gw_set_nonempty(f, "datname", e.database);
+	gw_set_nonempty(f, "client", e.client);
+	gw_set_nonempty(f, "application_name", e.application);
 	if (e.pid)
 		gw_set_int(f, "pid", e.pid);
 	return gw_emit(f);

@@ -75,13 +75,6 @@ ADDRESS_BODY(server_port, true, true)
 /* ---- views ---- */
 
 static void
-set_time(struct gw_fill *f, const char *column, uint64_t wall_us)
-{
-	if (wall_us)
-		gw_set_int(f, column, gw_timestamp_of(wall_us));
-}
-
-static void
 set_details(struct gw_fill *f, const struct cl_session_info *x)
 {
 	static const char *const states[] = {"idle", "active",
@@ -90,10 +83,10 @@ set_details(struct gw_fill *f, const struct cl_session_info *x)
 
 	gw_set(f, "client_addr", client.host);
 	gw_set_int(f, "client_port", client.port);
-	set_time(f, "backend_start", x->started);
-	set_time(f, "xact_start", x->txn_started);
-	set_time(f, "query_start", x->query_started);
-	set_time(f, "state_change", x->state_changed);
+	gw_set_time(f, "backend_start", x->started);
+	gw_set_time(f, "xact_start", x->txn_started);
+	gw_set_time(f, "query_start", x->query_started);
+	gw_set_time(f, "state_change", x->state_changed);
 	if (x->wait_type.len) {
 		gw_set_str(f, "wait_event_type", x->wait_type);
 		gw_set_str(f, "wait_event", x->wait_event);

@@ -173,13 +173,6 @@ fill_kind(struct gw_fill *f, enum cl_task_kind kind, job_row *details)
 }
 
 static void
-set_text(struct gw_fill *f, const char *column, struct str text)
-{
-	if (text.len)
-		gw_set_str(f, column, text);
-}
-
-static void
 job_details(struct gw_fill *f, const struct cl_task_info *x)
 {
 	const struct cl_object *o = cl_relation_by_oid(f->catalog, x->relation);
@@ -194,8 +187,8 @@ job_details(struct gw_fill *f, const struct cl_task_info *x)
 		gw_set_int(f, "relid", x->relation);
 	if (o)
 		gw_set_str(f, "relname", cl_object_label(o));
-	set_text(f, "detail", x->detail);
-	set_text(f, "phase", x->phase);
+	gw_set_nonempty(f, "detail", x->detail);
+	gw_set_nonempty(f, "phase", x->phase);
 	if (done >= 0)
 		gw_set(
 		    f, "progress", val_double(EX_FLOAT8, done < 1 ? done : 1));
@@ -205,7 +198,7 @@ job_details(struct gw_fill *f, const struct cl_task_info *x)
 	gw_set_int(f, "bytes_done", (int64_t)x->bytes);
 	gw_set_int(f, "retries", (int64_t)x->retries);
 	gw_set_int(f, "started", gw_timestamp_of(x->started));
-	set_text(f, "gateway", x->gateway);
+	gw_set_nonempty(f, "gateway", x->gateway);
 }
 
 static void
@@ -275,14 +268,14 @@ emit_finished(struct gw_fill *f, const struct cl_ended_task *x)
 		gw_set_str(f, "datname", database->u.database.name);
 	if (o)
 		gw_set_str(f, "relname", cl_object_label(o));
-	set_text(f, "detail", x->detail);
+	gw_set_nonempty(f, "detail", x->detail);
 	gw_set_int(f, "rows_done", (int64_t)x->rows);
 	gw_set_int(f, "bytes_done", (int64_t)x->bytes);
 	gw_set_int(f, "started", gw_timestamp_of(x->started));
 	gw_set_int(f, "finished", gw_timestamp_of(x->ended));
-	set_text(f, "sqlstate", x->sqlstate);
-	set_text(f, "error", x->message);
-	set_text(f, "gateway", x->gateway);
+	gw_set_nonempty(f, "sqlstate", x->sqlstate);
+	gw_set_nonempty(f, "error", x->message);
+	gw_set_nonempty(f, "gateway", x->gateway);
 	return gw_emit(f);
 }
 

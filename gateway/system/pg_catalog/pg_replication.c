@@ -52,13 +52,6 @@ set_lsn(struct gw_fill *f, const char *column, uint64_t lsn)
 }
 
 static void
-set_time(struct gw_fill *f, const char *column, uint64_t wall_us)
-{
-	if (wall_us)
-		gw_set_int(f, column, gw_timestamp_of(wall_us));
-}
-
-static void
 set_interval(struct gw_fill *f, const char *column, uint64_t us)
 {
 	gw_set(f, column,
@@ -183,7 +176,7 @@ slot_row(struct gw_fill *f, const struct shown *x)
 	    current || cl_stamp_us(confirmed) > x->now_us
 		? 0
 		: x->now_us - cl_stamp_us(confirmed));
-	set_time(f, "reply_time", x->status.heard_us);
+	gw_set_time(f, "reply_time", x->status.heard_us);
 	if (loss.len)
 		gw_set_str(f, "error", loss);
 	TRY(set_lag_bytes(f, s, gw_lsn_after(confirmed)));
@@ -278,10 +271,10 @@ worker_row(struct gw_fill *f, const struct shown *x)
 		gw_set_text(f, "worker_type", "apply");
 		gw_set_int(f, "pid", (int64_t)x->status.pid);
 		set_lsn(f, "received_lsn", x->status.sent);
-		set_time(f, "last_msg_send_time", x->status.sent_us);
-		set_time(f, "last_msg_receipt_time", x->status.heard_us);
+		gw_set_time(f, "last_msg_send_time", x->status.sent_us);
+		gw_set_time(f, "last_msg_receipt_time", x->status.heard_us);
 		set_lsn(f, "latest_end_lsn", x->status.applied);
-		set_time(f, "latest_end_time", x->status.current_us);
+		gw_set_time(f, "latest_end_time", x->status.current_us);
 	}
 	return gw_emit(f);
 }

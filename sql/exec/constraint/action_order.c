@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "sql/bind/check.h"
 #include "sql/define/column_expr.h"
 #include "sql/exec/constraint/ties_int.h"
@@ -17,15 +18,6 @@ has_trigger(const struct sql_exec *x, const struct cl_table *t, uint32_t event)
 	while (
 	    (trigger = cl_trigger_each(x->env->catalog, cl_table_oid(t), &at)))
 		if (trigger->type & event)
-			return true;
-	return false;
-}
-
-static bool
-is_listed(const uint32_t *ids, uint32_t n, uint32_t id)
-{
-	for (uint32_t i = 0; i < n; i++)
-		if (ids[i] == id)
 			return true;
 	return false;
 }
@@ -65,7 +57,7 @@ is_in_strict_index(const struct cl_catalog *c, uint32_t table, uint32_t id)
 	const struct cl_index *index;
 
 	for (size_t at = 0; (index = cl_index_each(c, table, &at));) {
-		if (is_listed(index->inputs, index->n_inputs, id))
+		if (cl_ids_have(index->inputs, index->n_inputs, id))
 			return true;
 		for (uint32_t i = 0; i < index->n_columns; i++)
 			if (index->columns[i].computed ||
@@ -87,7 +79,7 @@ is_independent(struct sql_exec *x, const struct cl_foreign *f,
 
 	for (size_t at = 0; (other = cl_foreign_of(c, f->table, &at));)
 		if (other->id != f->id &&
-		    is_listed(other->columns, other->n_columns, column->id))
+		    cl_ids_have(other->columns, other->n_columns, column->id))
 			return false;
 	return !column->domain && !cl_table_in_key(t, column->id) &&
 	       !is_in_strict_index(c, t->id, column->id) &&

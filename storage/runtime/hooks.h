@@ -5,6 +5,7 @@
 
 #include "cluster/msg.h"
 
+struct cl_catalog;
 struct kv;
 struct st_entry;
 struct st_gid;

@@ -23,7 +23,7 @@ def parse(lines):
         elif of_test is not None and re.fullmatch(r"@ \d+", line):
             difference = [line]
             of_test.append(difference)
-        elif difference and line[0] in "-+~":
+        elif difference and line[0] in "-+~?":
             difference.append(line)
         else:
             raise ValueError(f"accepted differences, line {number}: a paragraph needs "
@@ -41,9 +41,14 @@ def between(want, got, numbers):
 
 
 def covers(accepted, difference):
-    return len(accepted) == len(difference) and all(
-        re.fullmatch(rf"\+(?:{a[1:]})", line) if a[0] == "~" else a == line
-        for a, line in zip(accepted, difference))
+    rest = list(difference)
+    for a in accepted:
+        if rest and (re.fullmatch(rf"\+(?:{a[1:]})", rest[0]) if a[0] in "~?"
+                     else a == rest[0]):
+            del rest[0]
+        elif a[0] != "?":
+            return False
+    return not rest
 
 
 def compare(want, got, accepted, numbers=None):
@@ -88,6 +93,11 @@ def self_test():
                         ("a x 1 c", False), ("a b c x 1", False), ("", False)):
         if bool(compare("a b c b".split(), got.split(), accepted)) == passes:
             wrong.append(f"the output {got!r}")
+    accepted = parse([*entry[:4], "?x", "+y"])["sql/t"]
+    for got, passes in (("a x y c", True), ("a y c", True), ("a x c", False),
+                        ("a z y c", False)):
+        if bool(compare("a b c".split(), got.split(), accepted)) == passes:
+            wrong.append(f"the output {got!r} with an optional line")
     client = ["ok a", "FAIL b: got", "7", "ok c", "2 passed, 1 failed"]
     if failed_claims(client) != client[1:3] or not failed_claims(client[:1]):
         wrong.append("the claims of a client")

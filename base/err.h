@@ -24,6 +24,7 @@ enum err_reason {
 	ERR_REASON_NO_OPERATOR,  /* as opposed to a missing function */
 	ERR_REASON_ROW_VANISHED, /* sql/constraint/vanished.h */
 	ERR_REASON_ROW_MOVED,    /* the same, to another partition */
+	ERR_REASON_KEY_REUSED,   /* SQL_STAMP_SHADOWED in sql/source.h */
 	ERR_REASON_UNPOPULATED   /* a materialized view has no data */
 };
 

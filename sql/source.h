@@ -8,6 +8,15 @@
 #include "cluster/msg.h"
 #include "expr/expr.h"
 
+/* A transaction may insert a key that another one has freed since its snapshot.
+ * Its own row then *shadows* the snapshot's, and a query sees both. The older
+ * one has this stamp, and can be neither locked nor changed. A read that has
+ * not asked for such rows fails at them with 40001 and ERR_REASON_KEY_REUSED.
+ */
+#define SQL_STAMP_SHADOWED UINT64_MAX
+/* What a get returns for such a key. */
+enum sql_reused_key { SQL_REUSED_FAILS, SQL_REUSED_OWN, SQL_REUSED_SHADOWED };
+
 /* A row as the executor sees it: values by position in the columns asked for.
  */
 struct sql_row {
@@ -140,6 +149,8 @@ struct sql_get_req {
 	/* On the entries of an exclusion constraint: finds for each key another
 	 * entry that conflicts with it, and returns only its key. */
 	bool conflicts;
+	enum sql_reused_key
+	    reused; /* SQL_REUSED_SHADOWED finds no other rows */
 };
 
 struct sql_scan_req {
@@ -195,7 +206,8 @@ struct sql_scan_req {
 	bool counted; /* its rows count as read (sql/access/usage.h) */
 	/* All shards are asked side by side, in spite of `limit` or `few`. */
 	bool all_at_once;
-	bool with_chunks; /* of a raw scan (gateway/kv/source_versions.h) */
+	bool with_shadowed; /* SQL_STAMP_SHADOWED */
+	bool with_chunks;   /* of a raw scan (gateway/kv/source_versions.h) */
 };
 
 /* All that a statement may reach of a table: primary keys, and ranges of them.

@@ -8,6 +8,7 @@
 #include "gateway/system/relation.h"
 #include "gateway/txn/departure.h"
 #include "gateway/txn/temp.h"
+#include "sql/constraint/vanished.h"
 #include "sql/exec/partition/route.h"
 
 /* Each concurrent update of a cursor's row costs a read while it is locked. */
@@ -132,6 +133,7 @@ gw_session_current_of(void *arg, struct arena *a, const char *cursor,
 	const struct sql_prepared *pr;
 	const struct val *keys;
 	uint32_t found = 0, which = 0;
+	cl_stamp stamp;
 
 	if (!c)
 		return ERR(a, ERRCODE_INVALID_CURSOR_NAME,
@@ -161,7 +163,9 @@ gw_session_current_of(void *arg, struct arena *a, const char *cursor,
 	    keys[which].u.s);
 	if (!key->len)
 		return NULL;
-	return follow_row(s, a, t, (cl_stamp)keys[pr->n_row_keys + which].u.i,
+	stamp = (cl_stamp)keys[pr->n_row_keys + which].u.i;
+	TRY(sql_check_unshadowed(a, stamp));
+	return follow_row(s, a, t, stamp,
 	    excludes_sharers ? SQL_ROW_UPDATE : SQL_ROW_NO_KEY_UPDATE, key);
 }
 

@@ -161,7 +161,29 @@ check_claimed(const struct getting *g)
 	    cluster, g->arena, &what, g->claimed, g->n_claimed, rows, found));
 	for (size_t i = 0; i < g->n_claimed; i++)
 		if (found[i])
-			return gw_reads_changed(g->arena);
+			return err_because(
+			    gw_reads_changed(g->arena), ERR_REASON_KEY_REUSED);
+	return NULL;
+}
+
+static struct err *
+get_shadowed(const struct getting *g, struct gw_overlay_view view,
+    const struct str *keys, size_t n)
+{
+	struct sql_source *below = g->os->below;
+	const struct sql_get_req what = {.read = g->what->read};
+
+	for (size_t i = 0; i < n; i++) {
+		const struct gw_row_change *c =
+		    gw_overlay_find(view, what.table->id, keys[i]);
+
+		g->found[i] = false;
+		if (c &&
+		    gw_overlay_may_hide(g->os, &what.read, SQL_ROW_FREE, c))
+			TRY(below->ops->get(below, g->arena, &what, &keys[i], 1,
+			    &g->rows[i], &g->found[i]));
+		g->rows[i].stamp = SQL_STAMP_SHADOWED;
+	}
 	return NULL;
 }
 
@@ -272,6 +294,8 @@ gw_overlay_get_rows(struct sql_source *s, struct arena *a,
 		return gw_exclusion_get(
 		    os, a, what->table, keys, n, rows, found);
 	TRY(gw_overlay_admit(os, a, &what->read, &p));
+	if (what->reused == SQL_REUSED_SHADOWED)
+		return get_shadowed(&g, view, keys, n);
 	for (size_t i = 0; i < n; i++) {
 		const struct gw_row_change *c = NULL;
 		struct str locked;
@@ -287,8 +311,9 @@ gw_overlay_get_rows(struct sql_source *s, struct arena *a,
 		if (what->untouched &&
 		    is_touched(os, what->table->id, keys[i], c))
 			continue;
-		if (c && gw_overlay_may_hide(
-			     os, &what->read, what->lock.strength, c)) {
+		if (c && !what->reused &&
+		    gw_overlay_may_hide(
+			os, &what->read, what->lock.strength, c)) {
 			if (!g.claimed)
 				g.claimed = NEW_N(a, struct str, n);
 			g.claimed[g.n_claimed++] = keys[i];

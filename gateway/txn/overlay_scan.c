@@ -376,8 +376,13 @@ untouched(struct sql_scan *sc, struct arena *a, struct sql_row *row, bool *more)
 		c = gw_overlay_find(sc->view, sc->what->table->id, row->key);
 		guard_count(c && c->value.len && sc->what->ordered);
 		if (c && gw_overlay_may_hide(
-			     sc->os, &sc->what->read, SQL_ROW_FREE, c))
-			return gw_reads_changed(a);
+			     sc->os, &sc->what->read, SQL_ROW_FREE, c)) {
+			if (!sc->what->with_shadowed)
+				return err_because(
+				    gw_reads_changed(a), ERR_REASON_KEY_REUSED);
+			row->stamp = SQL_STAMP_SHADOWED;
+			c = NULL;
+		}
 		if (sc->guess)
 			verdict = gw_skip_guess_note(
 			    sc->guess, row->order, c != NULL);

@@ -327,29 +327,45 @@ def a_read_of_an_undone_copy_still_conflicts():
         equal(error(cur, "commit").pgcode, "40001")
 
 
+READS_OF_REUSED_KEYS = (
+    *(f"select * from %s where {where} order by id, tag" for where in (
+        "tag + 0 = 1", "tag = 1", "tag in (1, 2, 3)", "tag between 2 and 2.5", "id = 2",
+        "id = 2 and tag = 2", "id in (1, 2, 700)", "id = 2 or tag = 700 or cents = 5")),
+    *(f"select id from %s order by id {order} offset {offset} limit 3"
+      for order in ("asc", "desc") for offset in (1, 2, 700, 701, 702, 1302)),
+    "select * from %s order by tag + 0 offset 699 limit 3",
+    "select * from %s order by tag + 0 offset 2000 limit 3",
+    "select count(*) from %s", "select count(*) from %s where tag = 1",
+    "select id, sum(tag) from %s group by id having count(*) > 1 order by id",
+    "select sum((select sum(tag) from %s where id = g)) from generate_series(1, 900) g",
+    "select sum(tag) from generate_series(690, 710) g join %s on id = g")
+
+
 @claim
-def a_reused_unique_value_hides_no_row():
-    accounts("reused")
-    cur = session("begin isolation level repeatable read", "table reused")
-    cluster.query("delete from reused where id in (1, 2)", gateway=1)
-    cur.execute("insert into reused values (901, 0, 1), (2, 0, 902)")
-    equal(rows(cur, "select id from reused where tag + 0 = 1 order by id"),
-          [(1,), (901,)])
-    equal(rows(cur, "select id from reused where tag + 0 = 902"), [(2,)])
-    for where in ("tag + 0 = 2", "tag = 2", "tag between 2 and 2.5",
-                  "id = 2 and tag = 2"):
-        equal(error(cur, "savepoint s; select from reused where " + where).pgcode,
-              "40001", where)
+def a_reused_key_hides_no_row():
+    """`twins` has no keys, and the rows that the transaction is to see."""
+    own = "values (9001, 5, 1), (2, 5, 9002), (700, 5, 9003)"
+    cluster.query(f"""
+        create table reused (id int primary key, cents int, tag int unique);
+        create index on reused (cents);
+        insert into reused select g, g, g from generate_series(1, 2000) g;
+        create table twins as table reused union all {own}; analyze reused""")
+    cur = session("begin isolation level repeatable read", "select from twins limit 1")
+    cluster.query("delete from reused where id in (1, 2, 700)", gateway=1)
+    cur.execute("insert into reused " + own)
+    for sql in READS_OF_REUSED_KEYS:
+        equal(rows(cur, sql % "reused"), rows(cur, sql % "twins"), sql)
+    for sql in ("update reused set cents = 0 where id = 2",
+                "delete from reused where tag + 0 = 2",
+                "select from reused where id = 2 for key share",
+                "select from reused where cents = 700 for update",
+                "declare c cursor for select from reused where tag + 0 = 2; fetch c;"
+                "delete from reused where current of c"):
+        equal(error(cur, "savepoint s;" + sql).pgcode, "40001", sql)
         cur.execute("rollback to s")
-    for where in ("tag = 1", "tag in (1, 3)", "tag < 2"):
-        cur.execute("savepoint s")
-        try:
-            equal(rows(cur, "select id from reused where id <> 3 and %s order by id"
-                       % where), [(1,), (901,)], where)
-        except psycopg2.errors.SerializationFailure:
-            cur.execute("rollback to s")
-    cur.execute("commit")
-    equal(cluster.query("select id from reused where tag = 1"), [(901,)])
+    cur.execute("update reused set cents = 6 where id = 2 and tag = 9002; commit")
+    equal(cluster.query("select * from reused where id < 3 or tag = 1 order by id"),
+          [(2, 6, 9002), (9001, 5, 1)])
 
 
 def import_error(begin, snapshot):

@@ -60,3 +60,14 @@ sql_lost_race(struct arena *a)
 	    "Concurrent transactions kept changing the row. Retry the "
 	    "statement.");
 }
+
+struct err *
+sql_check_unshadowed(struct arena *a, cl_stamp stamp)
+{
+	if (stamp != SQL_STAMP_SHADOWED)
+		return NULL;
+	return err_hint(
+	    ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+		"could not serialize access due to concurrent delete"),
+	    "Retry the transaction.");
+}

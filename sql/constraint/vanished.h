@@ -19,5 +19,7 @@ bool sql_is_moved(const struct err *e);
 /* Whether e may depend on a row's values, so that a newer version of the row
  * might not cause it. */
 bool sql_is_about_row(const struct err *e);
+/* Returns 40001 for a row with SQL_STAMP_SHADOWED. */
+struct err *sql_check_unshadowed(struct arena *a, cl_stamp stamp);
 
 #endif

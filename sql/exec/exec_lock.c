@@ -385,6 +385,7 @@ lock_rel(struct sql_exec *x, const struct sql_rel *r)
 		.n_columns = r->n_used,
 		.fresh = true,
 		.untouched = true,
+		.reused = SQL_REUSED_OWN,
 		.in_snapshot = true,
 		.lock.strength = r->lock,
 		.lock.wait = r->lock_wait,

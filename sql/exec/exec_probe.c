@@ -73,13 +73,14 @@ look_end(const struct look *l, enum sql_probed *how)
 }
 
 /* A replica refuses the scan while it may still be applying the index's build.
- */
+ * A value that the transaction has reused has two rows, but only one entry. */
 static struct err *
 look_failed(const struct look *l, struct err *e, enum sql_probed *how)
 {
 	*how = SQL_PROBE_WRITTEN;
-	return l->src->lags &&
-		       err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE)
+	return (l->src->lags &&
+		   err_is(e, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE)) ||
+		       err_has_reason(e, ERR_REASON_KEY_REUSED)
 		   ? NULL
 		   : e;
 }

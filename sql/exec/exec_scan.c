@@ -4,6 +4,7 @@
 #include "base/guard_copy.h"
 #include "base/map.h"
 #include "base/mutate.h"
+#include "cluster/key.h"
 #include "cluster/scan_hints.h"
 #include "expr/table.h"
 #include "sql/access/usage.h"
@@ -42,6 +43,9 @@ struct scan {
 	/* a batch of points */
 	struct sql_row *rows;
 	bool *found;
+	/* The rows that those shadow and that are yet to come; or NULL. */
+	struct sql_row *shadowed;
+	bool *has_shadowed;
 	uint32_t n_rows, at;
 	bool replaced; /* its keys may have other rows than in the snapshot */
 	struct sql_row cur;
@@ -175,6 +179,23 @@ get_points(struct scan *s, struct sql_get_req *get, const struct str *keys)
 	    x, a, get, keys, s->n_rows, s->rows, s->found);
 }
 
+/* The transaction has reused some of the keys, which then have two rows. */
+static struct err *
+get_reused(struct scan *s, struct sql_get_req *get, const struct str *keys)
+{
+	struct sql_source *src = s->node.x->src;
+	struct arena *a = s->node.scratch;
+
+	s->shadowed = NEW_N(a, struct sql_row, s->n_rows);
+	s->has_shadowed = NEW_N(a, bool, s->n_rows);
+	TRY(src->ops->get(src, a,
+	    &(struct sql_get_req){
+		.read = get->read, .reused = SQL_REUSED_SHADOWED},
+	    keys, s->n_rows, s->shadowed, s->has_shadowed));
+	get->reused = SQL_REUSED_OWN;
+	return get_points(s, get, keys);
+}
+
 static struct err *
 points_fetch(struct scan *s)
 {
@@ -184,6 +205,7 @@ points_fetch(struct scan *s)
 	struct sql_get_req get = {
 	    .read = s->req.read, .lock = s->lock, .untouched = s->lock.relies};
 	const struct str *keys;
+	struct err *e;
 
 	if (n > SQL_POINTS_BATCH)
 		n = SQL_POINTS_BATCH;
@@ -199,7 +221,10 @@ points_fetch(struct scan *s)
 	s->at = 0;
 	s->next += n;
 	get.lock.early_snapshot = !s->access.probe && !reads_elsewhere(x);
-	TRY(get_points(s, &get, keys));
+	s->shadowed = NULL;
+	e = get_points(s, &get, keys);
+	TRY(err_has_reason(e, ERR_REASON_KEY_REUSED) ? get_reused(s, &get, keys)
+						     : e);
 	s->replaced = any_replaced(s);
 	if (!s->access.probe)
 		sql_count_found(x->src, s->req.table, s->found, n);
@@ -272,6 +297,12 @@ points_next(struct scan *s, bool *more)
 			TRY(points_fetch(s));
 		}
 		i = s->req.reverse ? s->n_rows - 1 - s->at : s->at;
+		if (s->shadowed && s->has_shadowed[i]) {
+			s->has_shadowed[i] = false;
+			s->cur = s->shadowed[i];
+			*more = true;
+			return NULL;
+		}
 		s->at++;
 		if (!s->found[i])
 			continue;
@@ -313,6 +344,21 @@ take_ranges(struct scan *s)
 	s->req.n_among = n > 1 ? n : 0;
 }
 
+/* A key with two rows is no position, so ranges_next then omits the rows. */
+static struct err *
+pass_offset(struct scan *s, bool *left)
+{
+	uint64_t offset = s->offset;
+	struct err *e = sql_pass_offset(s->node.x, &s->req, &s->offset, left);
+
+	if (!err_has_reason(e, ERR_REASON_KEY_REUSED))
+		return e;
+	s->offset = offset;
+	s->req.limit = 0;
+	s->req.with_shadowed = *left = true;
+	return NULL;
+}
+
 static struct err *
 range_open(struct scan *s)
 {
@@ -321,8 +367,9 @@ range_open(struct scan *s)
 
 	take_ranges(s);
 	s->req.counted = sql_count_scan(x->src, &s->req);
-	if (s->offset)
-		TRY(sql_pass_offset(x, &s->req, &s->offset, &left));
+	if (s->offset && !s->req.with_shadowed)
+		TRY(pass_offset(s, &left));
+	s->req.with_shadowed = s->req.with_shadowed || !s->offset;
 	return left
 		   ? x->src->ops->scan_open(x->src, x->arena, &s->req, &s->open)
 		   : NULL;
@@ -366,7 +413,11 @@ next_pass(struct scan *s)
 static bool
 is_unseen(struct scan *s)
 {
-	if (map_get(s->seen, s->cur.key))
+	struct str name = s->cur.stamp == SQL_STAMP_SHADOWED
+			      ? cl_key_after(s->node.scratch, s->cur.key)
+			      : s->cur.key;
+
+	if (map_get(s->seen, name))
 		return false;
 	if (s->access.n_passes && s->passes == s->access.n_passes)
 		return true;
@@ -375,7 +426,7 @@ is_unseen(struct scan *s)
 		s->next = s->access.n_ranges;
 		return false;
 	}
-	map_put(s->seen, s->cur.key, s);
+	map_put(s->seen, name, s);
 	return true;
 }
 
@@ -396,6 +447,10 @@ ranges_next(struct scan *s, bool *more)
 		s->uncounted += *more && !s->req.program;
 		if (*more && s->seen && !is_unseen(s))
 			continue;
+		if (*more && s->offset) {
+			s->offset--;
+			continue;
+		}
 		if (*more)
 			return NULL;
 		range_close(s);
@@ -433,7 +488,7 @@ still_own(struct scan *s, bool *all)
 	struct expr *cond =
 	    sql_join_and(x, s->access.index_cond, s->access.n_index_cond);
 
-	*all = true;
+	*all = !s->shadowed;
 	for (uint32_t i = 0; i < s->n_rows && *all && !mutate("probed_once");
 	     i++) {
 		struct ex_ctx ctx;
@@ -613,7 +668,7 @@ row_condition(const struct scan *s)
 	struct str key;
 
 	if (!s->spec->ctid || s->ahead || !s->residual || !s->access.points ||
-	    s->req.reverse)
+	    s->req.reverse || s->shadowed)
 		return s->residual;
 	key = s->access.keys[s->next - s->n_rows + s->at - 1];
 	return sql_tid_matches(key, s->cur.vals[s->spec->ctid - 1])
@@ -656,6 +711,8 @@ scan_next(struct sql_node *n, struct val **row)
 			n->actual.removed++;
 			continue;
 		}
+		if (s->lock.relies)
+			TRY(sql_check_unshadowed(n->scratch, s->cur.stamp));
 		/* A row without columns still is a row. */
 		*row = vals ? vals : s->flat;
 		return NULL;
@@ -762,7 +819,7 @@ count_rows(struct scan *s, struct arena *a, uint64_t *total)
 
 		arena_reset(a);
 		take_ranges(s);
-		s->req.count_only = true;
+		s->req.count_only = s->req.with_shadowed = true;
 		s->req.counted = sql_count_scan(x->src, &s->req);
 		TRY(x->src->ops->scan_count(x->src, a, &s->req, &part));
 		sql_count_rows(x->src, &s->req, part);

@@ -6,18 +6,25 @@ struct keyed {
 	struct sql_node node;
 	uint32_t width;
 	struct val *row;
+	struct buf key; /* followed by its enum sql_reused_key */
 };
 
 static struct err *
 keyed_next(struct sql_node *n, struct val **row)
 {
 	struct keyed *k = (struct keyed *)(void *)n;
+	const struct sql_row *at;
 
 	TRY(sql_pull(n->left, row));
 	if (!*row)
 		return NULL;
 	memcpy(k->row, *row, k->width * sizeof *k->row);
-	k->row[k->width] = val_str(EX_BYTEA, sql_scan_row(n->left->left)->key);
+	at = sql_scan_row(n->left->left);
+	k->key.len = 0;
+	buf_str(&k->key, at->key);
+	buf_u8(&k->key, at->stamp == SQL_STAMP_SHADOWED ? SQL_REUSED_SHADOWED
+							: SQL_REUSED_OWN);
+	k->row[k->width] = val_str(EX_BYTEA, buf_view(&k->key));
 	*row = k->row;
 	return NULL;
 }
@@ -33,6 +40,7 @@ sql_build_keyed(const struct sql_plan_node *plan, struct sql_node *child)
 	ASSERT(k->node.left->left == child);
 	k->width = n;
 	k->row = NEW_N(x->arena, struct val, n + 1);
+	buf_init(&k->key, x->arena);
 	return &k->node;
 }
 
@@ -58,10 +66,18 @@ fetch_batch(struct fetch *f)
 		if (!row)
 			break;
 		f->keys[f->n] = arena_str(a, row[f->node.plan->width - 1].u.s);
+		f->keys[f->n].len--;
 	}
-	return f->n ? src->ops->get(
-			  src, a, &f->req, f->keys, f->n, f->rows, f->found)
-		    : NULL;
+	f->req.reused = SQL_REUSED_OWN;
+	if (f->n)
+		TRY(src->ops->get(
+		    src, a, &f->req, f->keys, f->n, f->rows, f->found));
+	f->req.reused = SQL_REUSED_SHADOWED;
+	for (uint32_t i = 0; i < f->n; i++)
+		if (f->keys[i].p[f->keys[i].len] == SQL_REUSED_SHADOWED)
+			TRY(src->ops->get(src, a, &f->req, &f->keys[i], 1,
+			    &f->rows[i], &f->found[i]));
+	return NULL;
 }
 
 static struct err *

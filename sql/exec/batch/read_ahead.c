@@ -643,7 +643,8 @@ look_up(const struct lookup *l, struct sql_window_rows *out)
 					   : fill_by_scan(&filling);
 	if (e)
 		drop_window(&s->window);
-	if (e && !sql_is_local_error(e))
+	if (e && !sql_is_local_error(e) &&
+	    !err_has_reason(e, ERR_REASON_KEY_REUSED))
 		return e;
 	arena_free(filling.arena);
 	return answer(l, out);
@@ -701,7 +702,7 @@ sql_read_ahead_get(struct sql_exec *x, struct arena *a,
 {
 	struct lookup l;
 
-	if (req->lock.strength || !is_eligible(x, &req->read, n))
+	if (req->lock.strength || req->reused || !is_eligible(x, &req->read, n))
 		return x->src->ops->get(x->src, a, req, keys, n, rows, found);
 	l = (struct lookup){x, a,
 	    .req = &(struct sql_scan_req){.read = req->read}, .keys = keys,

@@ -76,6 +76,7 @@ lock_keys(const struct pending *p, const struct sql_get_req *req)
 		struct str key = p->rows[i]->key;
 		const size_t *first = seen ? map_get(seen, key) : NULL;
 
+		TRY(sql_check_unshadowed(p->arena, p->rows[i]->stamp));
 		which[i] = first ? *first : n;
 		if (first)
 			continue;

@@ -169,7 +169,8 @@ struct err *gw_reads_same_digest(const struct gw_reads *r,
     struct sql_source *src, struct arena *a, const struct sql_scan_req *what,
     bool *same);
 /* Whether reads of the table mean the same under its present definition. The
- * functions below require this, and read at the commit timestamp. */
+ * functions below require this. They read at the commit timestamp, or the
+ * newest rows in a check that precedes the validation. */
 bool gw_reads_can_repeat(
     const struct gw_reads *r, struct arena *a, uint32_t table);
 /* Returns the index that REINDEX has put in the place of of.index, or NULL. */

@@ -305,7 +305,7 @@ gw_reads_can_repeat(const struct gw_reads *r, struct arena *a, uint32_t table)
 {
 	const struct cl_table *was, *t;
 
-	if (!r->snapshot || !r->snapshot->catalog || !r->stmt->snapshot)
+	if (!r->snapshot || !r->snapshot->catalog)
 		return false;
 	was = cl_catalog_table(r->snapshot->catalog, table);
 	t = cl_catalog_table(r->stmt->catalog, table);
@@ -322,8 +322,9 @@ gw_reads_successor(const struct gw_reads *r, struct gw_read_origin of)
 	for (size_t at = 0; (x = cl_index_each(s->catalog, of.table, &at));)
 		if (cl_index_oid(x) == of.index &&
 		    x->state == CL_INDEX_PUBLIC &&
-		    cl_find(s->catalog, CL_INDEX, x->id)->stamp <=
-			s->snapshot->kept.stamp)
+		    (!s->snapshot ||
+			cl_find(s->catalog, CL_INDEX, x->id)->stamp <=
+			    s->snapshot->kept.stamp))
 			return x;
 	return NULL;
 }

@@ -111,8 +111,10 @@ gw_recent_outline(struct gw_recent_values *r, struct str bytes)
 	const size_t key[] = {(uintptr_t)bytes.p - v->address, bytes.len};
 	struct ex_outline *o;
 
+	if (mutate("no_outlines"))
+		return NULL;
 	if (!v->copy && ++v->searches > SEARCHES_FREE &&
-	    !mutate("no_recent_values") && !mutate("no_outlines"))
+	    !mutate("no_recent_values"))
 		keep(r, v, bytes);
 	if (!v->copy)
 		return NULL;

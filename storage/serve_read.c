@@ -20,35 +20,23 @@ is_unreadable(const struct st_request *r, uint32_t table, uint64_t intent)
 	       st_table_unreadable(r->node, r->session, table, intent);
 }
 
-/* Refuses the scan if another session has locked its table. Backups and the
- * archive pass, since one open transaction would stop them for all tables. */
-static bool
-refuse_scan(struct st_request *r, const struct cl_scan *m)
-{
-	struct cl_page out = {.reason = CL_REFUSE_LOCKED};
-
-	if (m->flags & CL_SCAN_VERSIONS ||
-	    !is_unreadable(r, m->table, m->intent))
-		return false;
-	st_reply(r, CL_MSG_PAGE, &out);
-	return true;
-}
-
 struct err *
 st_serve_read(struct st_request *r, void *msg)
 {
-	struct st_read_ask ask = {
-	    r->node, r->arena, msg, r->frame.catalog, r->deadline_us, r->as};
 	const struct cl_read *m = msg;
-	struct cl_rows out = {.reason = CL_REFUSE_LOCKED};
+	struct st_read_ask ask = {r->node, r->arena, m, r->frame.catalog,
+	    r->deadline_us, r->as,
+	    m->n_points &&
+		is_unreadable(r, st_table_of_key(m->points[0].key), m->intent)};
+	struct cl_rows out;
 
-	if (!m->n_points ||
-	    !is_unreadable(r, st_table_of_key(m->points[0].key), m->intent))
-		TRY(st_read(&ask, &out));
+	TRY(st_read(&ask, &out));
 	st_reply(r, CL_MSG_ROWS, &out);
 	return NULL;
 }
 
+/* Backups and the archive pass table locks, since one open transaction would
+ * stop them for all tables. */
 static struct st_scan_ask
 scan_ask(struct st_request *r, const struct cl_scan *m, struct str resume)
 {
@@ -60,6 +48,8 @@ scan_ask(struct st_request *r, const struct cl_scan *m, struct str resume)
 	    .deadline_us = r->deadline_us,
 	    .as = r->as,
 	    .obeys_locks = obeys_locks(r),
+	    .locked = !(m->flags & CL_SCAN_VERSIONS) &&
+		      is_unreadable(r, m->table, m->intent),
 	    .session = r->session};
 }
 
@@ -69,8 +59,6 @@ st_serve_scan(struct st_request *r, void *msg)
 	struct st_scan_ask ask = scan_ask(r, msg, STR_NONE);
 	struct cl_page out;
 
-	if (refuse_scan(r, msg))
-		return NULL;
 	TRY(st_scan(&ask, &out));
 	st_reply(r, CL_MSG_PAGE, &out);
 	return NULL;
@@ -88,8 +76,6 @@ st_serve_scan_more(struct st_request *r, void *msg)
 		return ERR(r->arena, ERRCODE_PROTOCOL_VIOLATION,
 		    "malformed scan: no resume key");
 	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
-	if (refuse_scan(r, scan))
-		return NULL;
 	ask = scan_ask(r, scan, m->resume);
 	TRY(st_scan(&ask, &out));
 	st_reply(r, CL_MSG_PAGE, &out);
@@ -124,8 +110,6 @@ st_serve_scan_index(struct st_request *r, void *msg)
 	void *scan;
 
 	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
-	if (refuse_scan(r, scan))
-		return NULL;
 	ask = scan_ask(r, scan, m->resume);
 	TRY(st_scan_index(&ask, m->index, &out));
 	st_reply(r, CL_MSG_PAGE, &out);
@@ -141,8 +125,6 @@ st_serve_scan_plan(struct st_request *r, void *msg)
 	void *scan;
 
 	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
-	if (refuse_scan(r, scan))
-		return NULL;
 	ask = scan_ask(r, scan, m->resume);
 	ask.among = m->ranges;
 	ask.n_among = m->n_ranges;
@@ -166,8 +148,6 @@ st_serve_scan_terms(struct st_request *r, void *msg)
 	void *scan;
 
 	TRY(cl_msg_decode(r->arena, CL_MSG_SCAN, m->scan, &scan));
-	if (refuse_scan(r, scan))
-		return NULL;
 	ask = scan_ask(r, scan, m->resume);
 	ask.among = m->ranges;
 	ask.n_among = m->n_ranges;

@@ -250,6 +250,10 @@ read_since(const struct st_read_ask *ask, const struct cl_lock *lock,
 	/* What is committed and not yet written is waited for before the
 	 * read. */
 	serves = st_serving_begin(&on, ask->catalog);
+	if (ask->locked && (serves || !on.n_elsewhere)) {
+		out->reason = CL_REFUSE_LOCKED;
+		return NULL;
+	}
 	if (serves)
 		TRY(check_losses(&on, ask));
 	if (!serves || !st_snapshot_fence(&on, m->snapshot, m->strict) ||
@@ -312,7 +316,8 @@ st_read_locked(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	struct cl_read read = {.consistency = CL_QUORUM,
 	    .points = m->points,
 	    .n_points = m->n_points};
-	struct st_read_ask ask = {n, a, &read, catalog, deadline_us, NULL};
+	struct st_read_ask ask = {
+	    n, a, &read, catalog, deadline_us, NULL, false};
 
 	return read_since(&ask, m, out);
 }

@@ -14,6 +14,10 @@ struct st_read_ask {
 	uint64_t catalog;
 	uint64_t deadline_us;
 	const struct st_reader *as; /* may be NULL */
+	/* Another session has locked the table. Only a redirect goes before
+	 * that refusal, so that the sender queues for the lock at the leader.
+	 */
+	bool locked;
 };
 /* In a fiber. Rows come in the order of the points; when they would not fit one
  * frame only the first ones come, and the sender asks for the rest. */
@@ -28,6 +32,7 @@ struct st_scan_ask {
 	struct st_node *node;
 	struct arena *arena; /* of the request: the page's, too */
 	const struct cl_scan *m;
+	bool locked; /* as in st_read_ask */
 	struct str resume;
 	/* What is not in one of these is left out; none: nothing is. */
 	const struct cl_key_range *among;

@@ -481,8 +481,10 @@ scan(const struct st_scan_ask *ask, uint32_t index, struct cl_page *out)
 		return NULL;
 	}
 	on.why = st_scan_find_groups(s, &on, ask->catalog);
-	if (on.why || !st_serving_begin(&on, ask->catalog)) {
-		out->reason = (uint8_t)on.why;
+	if (on.why || !st_serving_begin(&on, ask->catalog) || ask->locked) {
+		out->reason = ask->locked && (!on.why || !on.n_elsewhere)
+				  ? CL_REFUSE_LOCKED
+				  : (uint8_t)on.why;
 		out->elsewhere = on.elsewhere;
 		out->n_elsewhere = on.n_elsewhere;
 		return NULL;

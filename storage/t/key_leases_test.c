@@ -163,7 +163,8 @@ fence_body(struct rig *r)
 	struct node_rig *nr = start(r);
 	const struct st_reader as = {.age = 1, .fence = lease(nr)};
 	struct cl_read read = {.points = &parent, .n_points = 1};
-	struct st_read_ask ask = {nr->node, r->arena, &read, 0, soon(nr), &as};
+	struct st_read_ask ask = {
+	    nr->node, r->arena, &read, 0, soon(nr), &as, false};
 	struct cl_rows rows;
 
 	CHECK(add_child(nr, as.fence) == CL_APPLIED);

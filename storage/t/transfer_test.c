@@ -97,7 +97,8 @@ reads(uint16_t group, int64_t id)
 	struct cl_point point = {CL_PLACEMENT_DEFAULT, group, 1, key_of(id)};
 	struct cl_read m = {
 	    .consistency = CL_QUORUM, .points = &point, .n_points = 1};
-	struct st_read_ask ask = {nr.node, nr.r.arena, &m, 0, soon(), NULL};
+	struct st_read_ask ask = {
+	    nr.node, nr.r.arena, &m, 0, soon(), NULL, false};
 	struct cl_rows out;
 
 	MUST(!st_read(&ask, &out));

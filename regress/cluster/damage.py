@@ -405,8 +405,14 @@ def checkpoints_and_compactions_are_not_mistaken_for_damage():
         fill(c, "t")
         checkpoint(c, node, "--storage-checkpoint-log=1MB", "--storage-log-file=1MB")
 
+        def checkpoints():
+            with open(path(node, "WiredTiger.turtle")) as f:
+                return int(re.search(r"WiredTigerCheckpoint\.(\d+)", f.read())[1])
+
         def churn():
-            for _ in range(25):
+            for i in range(200):
+                if i >= 25 and checkpoints() > 15:
+                    break
                 c.query("create table u as select k, repeat(v, 9) v from t")
                 c.query("update t set v = reverse(v)")
                 c.query("drop table u")
@@ -416,9 +422,7 @@ def checkpoints_and_compactions_are_not_mistaken_for_damage():
             while not writer.done():
                 equal(c.query("repair cluster")[0][1:3], (0, 0))
             writer.result()
-        with open(path(node, "WiredTiger.turtle")) as f:
-            count = int(re.search(r"WiredTigerCheckpoint\.(\d+)", f.read())[1])
-        check(count > 15, "only", count, "checkpoints")
+        check(checkpoints() > 15, "only", checkpoints(), "checkpoints")
 
 
 @claim

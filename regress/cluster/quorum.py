@@ -57,6 +57,9 @@ def one_of_three_nodes_becomes_a_cluster_that_fences_the_others_and_grows():
     with Cluster(nodes=3, gateways=1, groups=4) as c:
         c.wait_voters(3)
         c.query(SCHEMA)
+        # The report counts no prepared rows.
+        wait_for(lambda: not c.query("select * from skaidb.transactions"), 30,
+                 "the inserts are settled")
         content = c.query(CONTENT)
         drawn = c.query("select nextval('parent_id_seq')")[0][0]
         migration = c.connect()

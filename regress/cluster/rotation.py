@@ -121,7 +121,8 @@ def await_refusal(gateway):
     stopped, because its handshakes would slow down a busy machine."""
     wait_for(lambda: lines(gateway, "refused this program's TLS certificate"), 60,
              "the gateway is refused")
-    check(not reads(gateway), "the old certificate still gives access")
+    # An earlier refusal may have had another cause.
+    wait_for(lambda: not reads(gateway), 15, "the old certificate gives no access")
     gateway.kill()
 
 

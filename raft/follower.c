@@ -114,7 +114,7 @@ raft_acknowledge(const struct raft *r, const struct raft_append *m,
 	if (!follows(r, m))
 		return RAFT_STALE;
 	if (r->s.votes_flushed < r->s.votes ||
-	    (r->s.flushed < upto && !mutate("append_unflushed")))
+	    (r->s.flushed < upto && !mutate("ack_unflushed")))
 		return RAFT_PENDING;
 	return installing && !mutate("ack_while_resync") ? RAFT_RESYNC
 							 : RAFT_OK;

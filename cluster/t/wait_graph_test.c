@@ -198,7 +198,7 @@ check_graph(struct arena *a)
 static void
 check_view_of_node(struct arena *a, uint32_t id)
 {
-	struct cl_wait seen[WAITS_MAX];
+	struct cl_wait seen[WAITS_MAX] = {0};
 	const uint8_t *how;
 	bool fails = false;
 	uint32_t n = 0;

@@ -186,7 +186,7 @@ def program_with_mutations():
 def loses_rows(program):
     with Cluster(nodes=3, gateways=2) as c:
         c.wait_voters(3)
-        c.disks = [Disk(node, "SKAIDB_MUTATE=append_unflushed")
+        c.disks = [Disk(node, "SKAIDB_MUTATE=ack_before_flush")
                    for node in c.nodes]
         for node in c.nodes:
             node.argv[0] = program

@@ -384,7 +384,7 @@ append_and_flush(struct st_node *n, struct batch *b)
 	/* An entry has its index: it cannot be given back. The guard stops new
 	 * proposals long before, so this waits for space. */
 	for (;;) {
-		if (mutate("ack_before_flush") || mutate("append_unflushed"))
+		if (mutate("ack_before_flush"))
 			r = engine_run(n->engine, ST_LANE_LOG, ENGINE_WRITE,
 			    append_job, b);
 		else

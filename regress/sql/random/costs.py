@@ -123,7 +123,9 @@ def report(name, trial, finding, ours, theirs):
 def main(args):
     skaidb = Server(os.environ["PGPORT"], True)
     postgres = Server(os.environ["ORACLE_PORT"], False)
-    known, counts, todo = lines_of("known.txt"), Counter(), chosen_trials(args)
+    counts, todo = Counter(), chosen_trials(args)
+    # A pattern could also cover what a trial of the sample shows without its fix.
+    known = lines_of("known.txt") if args.seeds or args.fresh else []
     while batch := list(itertools.islice(todo, BATCH)):
         for name, trial, ours, theirs in outcomes(batch, skaidb, postgres):
             wrong = judge(trial, ours, theirs)

@@ -50,8 +50,11 @@ PLAIN = {
     "arms": (1024, where(lambda n: LISTS["pairs or"](spread(n)))),
     "terms": (1024, where(lambda n: LISTS["any key"](spread(n)))),
     "words": (960, where(lambda n: LISTS["any word"](spread(n)))),
-    "combinations": (1024, where(lambda n: (
-        f"n in (0, 1) and serial in ({numbers(n // 2, 1009)})"))),
+    # With its usual costs, PostgreSQL prefers to read a whole index.
+    "combinations": (1024, lambda n: (
+        "set local random_page_cost = 0; set local cpu_index_tuple_cost = 1;"
+        "select sum(amount) from item"
+        f" where n in (0, 1) and serial in ({numbers(n // 2, 1009)})")),
     "two long lists": (1024, where(lambda n: (
         f"cart in ({numbers(n, 101)}) and n in ({numbers(n)})"))),
     "list and range": (1024, where(lambda n: (

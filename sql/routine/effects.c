@@ -474,6 +474,17 @@ complete(struct search *s)
 
 /* ---- predictions ---- */
 
+/* The tables that a statement may write because of one of its needs. */
+static const struct cl_table **
+tables_written(
+    const struct search *s, const struct sql_need *n, uint32_t *count)
+{
+	const struct cl_table *t = written_table(s->env->catalog, n);
+
+	*count = 0;
+	return t ? sql_tables_affected(s->arena, s->env, t, count) : NULL;
+}
+
 unsigned
 sql_routine_effects(
     struct arena *a, const struct sql_env *env, const struct sql_need *needs)
@@ -481,10 +492,8 @@ sql_routine_effects(
 	struct search s = begin(a, env, needs);
 
 	for (const struct sql_need *n = needs; n; n = n->next) {
-		const struct cl_table *t = written_table(env->catalog, n);
-		uint32_t count = 0;
-		const struct cl_table **all =
-		    t ? sql_tables_affected(s.arena, env, t, &count) : NULL;
+		uint32_t count;
+		const struct cl_table **all = tables_written(&s, n, &count);
 
 		for (uint32_t i = 0; i < count; i++)
 			reach_row_routines(&s, all[i]);
@@ -546,10 +555,8 @@ sql_when_effects(struct arena *a, const struct sql_env *env,
 	bool found = false;
 
 	for (const struct sql_need *n = needs; n; n = n->next) {
-		const struct cl_table *t = written_table(env->catalog, n);
-		uint32_t count = 0;
-		const struct cl_table **all =
-		    t ? sql_tables_affected(s.arena, env, t, &count) : NULL;
+		uint32_t count;
+		const struct cl_table **all = tables_written(&s, n, &count);
 
 		for (uint32_t i = 0; i < count; i++)
 			found |= visit_after_conditions(&s, all[i]);

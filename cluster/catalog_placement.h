@@ -163,8 +163,8 @@ uint32_t cl_slot_to(const struct cl_slot_map *s, uint32_t *out);
  * move is still making. */
 bool cl_placement_counts(
     const struct cl_placement *p, uint32_t slot, uint32_t member);
-/* Who leads the slot, as far as the catalog can tell. While it moves that is
- * one who had a copy before: others may have none yet, or one of long ago, and
+/* The slot's preferred leader. During a move it is a node that had a replica
+ * before the move. A new replica may be empty or stale, so that requests to it
  * would only wait. */
 uint32_t cl_slot_leader(const struct cl_slot_map *s);
 

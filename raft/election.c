@@ -119,8 +119,8 @@ become_leader(struct raft *r)
 	}
 }
 
-/* Only a won pre-vote raises the term. A term that is raised in vain would
- * depose a working leader, and a removed replica would do so for ever. */
+/* A candidate raises its term only after it wins the pre-vote. Otherwise a
+ * replica that cannot win, such as a removed one, would depose each leader. */
 void
 raft_end_round(struct raft *r)
 {

@@ -31,8 +31,8 @@ st_catalog_is_member(const struct st_node *n, struct st_gid gid)
 
 	if (!n->id.known)
 		return false;
-	/* Who votes in the catalog's group is said by its own log; a copy may
-	 * be ahead of what this node knows of the catalog. */
+	/* The catalog group's own log names its voters, and the local replica
+	 * may be ahead of this node's cached catalog. */
 	if (gid.placement == CL_PLACEMENT_CATALOG)
 		return n->catalog.holds && gid.epoch == 1 && gid.slot == 0;
 	if (!p || p->waits || gid.slot >= p->n_slots ||

@@ -46,13 +46,13 @@ struct st_link {
 	struct list dirty; /* struct st_progress */
 	struct list news;
 	struct cond work;
-	uint32_t frames; /* under way */
+	uint32_t frames; /* in flight */
 	uint64_t pause_until_us;
 	uint64_t pause_us;
 	enum st_urgency urgency;
 	size_t waiting_bytes;    /* of entries appended since the last frame */
 	uint64_t sent_us;        /* the last frame */
-	uint64_t waits_since_us; /* for an answer, while frames are under way */
+	uint64_t waits_since_us; /* for a reply to the frames in flight */
 	uint64_t wanted_us;      /* since when something waits to be sent */
 	bool hedged; /* the answer is late, and other followers were hurried */
 	uint64_t round_trip_us; /* of frames, as a moving average */

@@ -1,5 +1,6 @@
 #include "base/http.h"
 
+#include <arpa/inet.h>
 #include <event2/buffer.h>
 #include <event2/http.h>
 #include <stdio.h>
@@ -42,14 +43,29 @@ serve(const char *at)
 	return http_serve(w, scratch, &conf, &pages, NULL);
 }
 
+/* The kernel chooses it, because other tests listen at the same time. */
+static uint16_t
+free_port(void)
+{
+	struct sockaddr_in at = {
+	    .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	socklen_t len = sizeof at;
+	int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+	MUST(fd >= 0);
+	MUST(bind(fd, (struct sockaddr *)&at, len) == 0);
+	MUST(getsockname(fd, (struct sockaddr *)&at, &len) == 0);
+	close(fd);
+	return ntohs(at.sin_port);
+}
+
 static void
 begin(void)
 {
 	log_set_level(LOG_ERROR);
 	w = world_real_new("http", NULL);
 	scratch = arena_new(NULL, "scratch");
-	/* Of this process, so that runs side by side do not meet. */
-	port = (uint16_t)(20000 + getpid() % 20000);
+	port = free_port();
 	(void)snprintf(addr, sizeof addr, "127.0.0.1:%u", port);
 }
 

@@ -87,13 +87,13 @@ uint32_t raft_slot(const struct raft *r, uint32_t member);
 enum raft_action_kind {
 	RAFT_STORE_VOTE, /* flush `vote`, then call raft_vote_flushed(number) */
 	RAFT_TRUNCATE,   /* remove the entries after `last`, up to `number` */
-	RAFT_APPLY,      /* apply what is both committed and flushed */
+	RAFT_APPLY,      /* apply what is committed and flushed: raft_applied */
 	RAFT_SEND,       /* the follower needs a message now: raft_to_send */
 	RAFT_ANSWERED,   /* the follower can take more, when the driver likes */
 	RAFT_COMMITTED,  /* the followers lack the leader's commit index */
 	RAFT_ELECTED,    /* append an entry; serve once that is applied */
 	RAFT_STEPPED_DOWN,     /* a term or a campaign has ended */
-	RAFT_FOLLOWER_ADDED,   /* in a new last slot */
+	RAFT_FOLLOWER_ADDED,   /* in a new last slot; needs a first message */
 	RAFT_FOLLOWER_REMOVED, /* the last slot's follower took its slot */
 	RAFT_FOLLOWER_APPLIED, /* it has applied more */
 	RAFT_VOTE_MOVED,       /* the lease for the term `former` is void */
@@ -211,7 +211,7 @@ struct raft_append {
 };
 
 enum raft_result {
-	RAFT_PENDING, /* no reply yet */
+	RAFT_PENDING, /* no reply yet: go on, or wait for a flush */
 	RAFT_OK,      /* the log is the leader's, and flushed, up to `last` */
 	RAFT_GAP,     /* `prev` is missing: go back to `last` */
 	RAFT_STALE,   /* the term is over */
@@ -226,16 +226,16 @@ struct raft_ack {
 	struct raft_position applied;
 };
 
-/* A follower passes a message through these steps, until one gives a result:
- * raft_follow, raft_match, raft_offer for each entry, raft_accept, and
- * raft_acknowledge. The last one returns RAFT_PENDING until the flush. */
+/* A follower's steps (raft/README.md) are raft_follow, raft_match, raft_offer
+ * for each entry, raft_accept, raft_acknowledge and raft_reply. `upto` is
+ * m->prev.index + m->count, or the follower's commit index if m->behind. */
 enum raft_result raft_follow(struct raft *r, const struct raft_append *m);
 enum raft_result raft_match(const struct raft *r, const struct raft_append *m);
 enum raft_offer { RAFT_IS_NEW, RAFT_IS_STORED, RAFT_CONFLICTS };
 /* Sets `rival` to the entry that conflicts, for raft_truncate. */
 enum raft_offer raft_offer(
     const struct raft *r, struct raft_position at, struct raft_position *rival);
-/* RAFT_PENDING until the log is flushed; RAFT_REFUSED if it has changed. */
+/* RAFT_OK; RAFT_PENDING until a flush; RAFT_REFUSED if `m` is outdated. */
 enum raft_result raft_truncate(struct raft *r, const struct raft_append *m,
     const struct raft_position *rival);
 void raft_accept(struct raft *r, const struct raft_append *m, uint64_t upto);

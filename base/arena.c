@@ -527,6 +527,12 @@ arena_free(struct arena *a)
 }
 
 void
+arena_free_ev(void *arena)
+{
+	arena_free(arena);
+}
+
+void
 arena_reset(struct arena *a)
 {
 	ASSERT(a->magic == ARENA_MAGIC);

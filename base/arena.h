@@ -32,6 +32,8 @@ struct arena *arena_new(struct arena *parent, const char *name);
 void arena_adopt(struct arena *parent, struct arena *a);
 /* Frees the arena, its children and everything in them. NULL is fine. */
 void arena_free(struct arena *a);
+/* The same, for use as a callback. */
+void arena_free_ev(void *arena);
 /* As arena_free, but the (now empty) arena stays, with its limit. */
 void arena_reset(struct arena *a);
 

@@ -53,6 +53,25 @@ buf_str(struct buf *b, struct str s)
 	buf_put(b, s.p, s.len);
 }
 
+void
+buf_set(struct buf *b, struct str s)
+{
+	b->len = 0;
+	buf_str(b, s);
+}
+
+void
+buf_quoted(struct buf *b, struct str s, char quote)
+{
+	buf_u8(b, (uint8_t)quote);
+	for (size_t i = 0; i < s.len; i++) {
+		if (s.p[i] == quote)
+			buf_u8(b, (uint8_t)quote);
+		buf_u8(b, (uint8_t)s.p[i]);
+	}
+	buf_u8(b, (uint8_t)quote);
+}
+
 __attribute__((format(printf, 2, 0))) static void
 buf_vprintf(struct buf *b, const char *fmt, va_list ap)
 {
@@ -126,6 +145,15 @@ void
 buf_le64(struct buf *b, uint64_t v)
 {
 	put_le(b, v, 8);
+}
+
+void
+buf_double(struct buf *b, double v)
+{
+	uint64_t bits;
+
+	memcpy(&bits, &v, sizeof bits);
+	buf_le64(b, bits);
 }
 
 void

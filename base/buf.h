@@ -20,6 +20,10 @@ void buf_init(struct buf *b, struct arena *a);
 void *buf_reserve(struct buf *b, size_t n);
 void buf_put(struct buf *b, const void *p, size_t n);
 void buf_str(struct buf *b, struct str s);
+/* Replaces the contents. `s` is not part of them. */
+void buf_set(struct buf *b, struct str s);
+/* `s` between two quotes, with each quote in it doubled. */
+void buf_quoted(struct buf *b, struct str s, char quote);
 void buf_printf(struct buf *b, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 void buf_u8(struct buf *b, uint8_t v);
@@ -30,6 +34,8 @@ void buf_le64(struct buf *b, uint64_t v);
 void buf_be16(struct buf *b, uint16_t v);
 void buf_be32(struct buf *b, uint32_t v);
 void buf_be64(struct buf *b, uint64_t v);
+/* The bits of a double, little-endian. */
+void buf_double(struct buf *b, double v);
 /* LEB128, at most 10 bytes. */
 void buf_varint(struct buf *b, uint64_t v);
 /* varint length, then the bytes. */

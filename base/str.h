@@ -63,6 +63,16 @@ str_skip(struct str s, size_t n)
 	return (struct str){s.p + n, s.len - n};
 }
 
+/* Removes the prefix from *s, if it has it. */
+static inline bool
+str_take(struct str *s, struct str prefix)
+{
+	if (!str_has_prefix(*s, prefix))
+		return false;
+	*s = str_skip(*s, prefix.len);
+	return true;
+}
+
 bool str_ieq(struct str a, struct str b); /* ASCII case folded */
 /* The value of a hexadecimal digit; -1 for another character. */
 int str_hex_digit(char c);

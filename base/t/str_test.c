@@ -1,3 +1,6 @@
+#include "base/ascii.h"
+#include "base/buf.h"
+#include "base/order.h"
 #include "base/str.h"
 #include "base/utf8.h"
 
@@ -164,7 +167,47 @@ clipping_keeps_whole_characters(void)
 	CHECK(utf8_clip(STR_NONE, 0).len == 0);
 }
 
+static void
+sorted_arrays_are_searched_and_made_distinct(void)
+{
+	uint32_t ids[] = {7, UINT32_MAX, 3, 7, 3, 3, 0};
+	static const uint32_t keys[] = {0, 1, 3, 7, 8, UINT32_MAX};
+	static const uint32_t ranks[] = {0, 1, 1, 2, 3, 3};
+
+	CHECK(order_distinct(ids, 7, sizeof *ids, order_u32) == 4);
+	CHECK(!ids[0] && ids[1] == 3 && ids[2] == 7 && ids[3] == UINT32_MAX);
+	for (size_t i = 0; i < 6; i++)
+		CHECK(order_rank(&keys[i], ids, 4, sizeof *ids, order_u32) ==
+		      ranks[i]);
+	CHECK(order_rank(&keys[5], ids, 3, sizeof *ids, order_u32) == 3);
+	CHECK(!order_rank(keys, NULL, 0, sizeof *ids, order_u32));
+	CHECK(!order_distinct(NULL, 0, sizeof *ids, order_u32));
+}
+
+static void
+text_is_taken_apart_and_quoted(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct str s = STR("it's");
+	struct buf b;
+
+	CHECK(!str_take(&s, STR("it's so")) && s.len == 4);
+	CHECK(str_take(&s, STR("i")) && str_eq(s, STR("t's")));
+	buf_init(&b, a);
+	buf_quoted(&b, s, '\'');
+	CHECK(str_eq(buf_view(&b), STR("'t''s'")));
+	buf_set(&b, STR("x"));
+	CHECK(str_eq(buf_view(&b), STR("x")));
+	CHECK(ascii_is_space('\v') && !ascii_is_space((char)0xa0));
+	CHECK(ascii_is_letter('Z') && !ascii_is_letter('['));
+	CHECK(ascii_is_digit('9') && !ascii_is_digit(':'));
+	arena_free(a);
+}
+
 CU_MAIN("str",
+    {"sorted_arrays_are_searched_and_made_distinct",
+	sorted_arrays_are_searched_and_made_distinct},
+    {"text_is_taken_apart_and_quoted", text_is_taken_apart_and_quoted},
     {"clipping_keeps_whole_characters", clipping_keeps_whole_characters},
     {"order_is_memcmp_with_prefixes_first",
 	order_is_memcmp_with_prefixes_first},

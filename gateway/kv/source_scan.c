@@ -104,13 +104,6 @@ page_drop(struct page *p)
 	*p = (struct page){0};
 }
 
-static void
-buf_set(struct buf *b, struct str s)
-{
-	b->len = 0;
-	buf_put(b, s.p, s.len);
-}
-
 uint8_t
 gw_scan_flags(const struct sql_scan *sc)
 {

@@ -366,13 +366,6 @@ begin_window(struct site *s, struct pattern *p)
 /* ---- walks ---- */
 
 static void
-buf_set(struct buf *b, struct str s)
-{
-	b->len = 0;
-	buf_str(b, s);
-}
-
-static void
 note_step(const struct lookup *l)
 {
 	struct site *s = l->site;

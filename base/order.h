@@ -1,0 +1,84 @@
+/* Comparing numbers and strings, and searching sorted arrays. The functions are
+ * inline so that the compiler can inline a comparator into its search. */
+#ifndef BASE_ORDER_H
+#define BASE_ORDER_H
+
+#include "base/str.h"
+
+#include <stdlib.h>
+
+static inline uint64_t
+u64_min(uint64_t x, uint64_t y)
+{
+	return x < y ? x : y;
+}
+
+static inline uint64_t
+u64_max(uint64_t x, uint64_t y)
+{
+	return x > y ? x : y;
+}
+
+/* As for qsort. The three below also compare structures that begin with a field
+ * of their type, and such a structure with a bare key. */
+typedef int order_fn(const void *left, const void *right);
+
+static inline int
+order_u32(const void *left, const void *right)
+{
+	uint32_t x = *(const uint32_t *)left, y = *(const uint32_t *)right;
+
+	return (x > y) - (x < y);
+}
+
+static inline int
+order_u64(const void *left, const void *right)
+{
+	uint64_t x = *(const uint64_t *)left, y = *(const uint64_t *)right;
+
+	return (x > y) - (x < y);
+}
+
+static inline int
+order_str(const void *left, const void *right)
+{
+	return str_cmp(*(const struct str *)left, *(const struct str *)right);
+}
+
+/* Returns how many of n sorted items are below the key, which is where the key
+ * is or belongs. `order` gets an item on the left and the key on the right. */
+static inline uint32_t
+order_rank(const void *key, const void *items, uint32_t n, size_t size,
+    order_fn *order)
+{
+	uint32_t low = 0, high = n;
+
+	while (low < high) {
+		uint32_t middle = low + (high - low) / 2;
+
+		if (order((const char *)items + middle * size, key) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+/* Sorts n items, keeps one of each run of equal ones, and returns how many are
+ * left. `items` may be NULL if n is 0. */
+static inline size_t
+order_distinct(void *items, size_t n, size_t size, order_fn *order)
+{
+	char *at = items;
+	size_t kept = 1;
+
+	if (n < 2)
+		return n;
+	qsort(items, n, size, order);
+	for (size_t i = 1; i < n; i++)
+		if (order(at + (kept - 1) * size, at + i * size))
+			memmove(at + kept++ * size, at + i * size, size);
+	return kept;
+}
+
+#endif

@@ -24,8 +24,9 @@ enum type {
 };
 
 #define PLACEMENT(f) GW_GROUP_PLACEMENT, .at = offsetof(struct gw_placing, f)
-#define STORED(f)    .stored = offsetof(struct cl_placement, f)
 #define SERIES(f)    GW_GROUP_SERIES, .at = offsetof(struct cl_series, f)
+/* Compiles only for a struct str, which begins with `p`. */
+#define STORED(f) .stored = offsetof(struct cl_placement, f.p)
 
 /* In the order of pg_class.reloptions. A field of 0 means the default. */
 static const struct descriptor {

@@ -1,5 +1,7 @@
 #include "base/buf.h"
 
+#include "base/float_bits.h"
+
 #include <stdio.h>
 
 #include "base/err.h"
@@ -150,10 +152,7 @@ buf_le64(struct buf *b, uint64_t v)
 void
 buf_double(struct buf *b, double v)
 {
-	uint64_t bits;
-
-	memcpy(&bits, &v, sizeof bits);
-	buf_le64(b, bits);
+	buf_le64(b, double_bits(v));
 }
 
 void

@@ -60,8 +60,11 @@ uint64_t cur_le64(struct cur *c);
 uint16_t cur_be16(struct cur *c);
 uint32_t cur_be32(struct cur *c);
 uint64_t cur_be64(struct cur *c);
+double cur_double(struct cur *c); /* reads what buf_double writes */
 /* Refuses more than 10 bytes, overflow, and non-minimal forms. */
 uint64_t cur_varint(struct cur *c);
+/* Reads a varint. A value above `max` makes the cursor bad, and gives 0. */
+uint32_t cur_at_most(struct cur *c, uint64_t max);
 struct str cur_bytes(struct cur *c, size_t n);
 struct str cur_lenstr(struct cur *c); /* varint length, then the bytes */
 /* Up to a NUL, which is consumed; bad when there is none. */

@@ -1,5 +1,7 @@
 #include "base/clock_zone.h"
 
+#include "base/order.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -156,14 +158,6 @@ list_dir(struct listing *l, const char *path, unsigned depth)
 	closedir(dir);
 }
 
-static int
-order_names(const void *x, const void *y)
-{
-	const struct str *a = x, *b = y;
-
-	return str_cmp(*a, *b);
-}
-
 uint32_t
 clock_zone_list(struct arena *a, struct str **names)
 {
@@ -171,7 +165,7 @@ clock_zone_list(struct arena *a, struct str **names)
 
 	list_dir(&l, database_dir(), LIST_DEPTH);
 	if (l.n)
-		qsort(l.names, l.n, sizeof *l.names, order_names);
+		qsort(l.names, l.n, sizeof *l.names, order_str);
 	*names = l.names;
 	return l.n;
 }

@@ -1,5 +1,6 @@
 #include <strings.h>
 
+#include "base/ascii.h"
 #include "base/conf.h"
 
 struct unit {
@@ -26,16 +27,6 @@ static const struct unit time_units[] = {
     {NULL, 0},
 };
 
-static struct str
-trim(struct str s)
-{
-	while (s.len > 0 && (s.p[0] == ' ' || s.p[0] == '\t'))
-		s = str_skip(s, 1);
-	while (s.len > 0 && (s.p[s.len - 1] == ' ' || s.p[s.len - 1] == '\t'))
-		s.len--;
-	return s;
-}
-
 /* A whole number, then perhaps blanks, then perhaps a unit. */
 static bool
 parse_with(struct str s, const struct unit *units, int64_t plain, int64_t *out)
@@ -45,12 +36,12 @@ parse_with(struct str s, const struct unit *units, int64_t plain, int64_t *out)
 	struct str unit;
 
 	*out = 0;
-	s = trim(s);
+	s = str_trim_blanks(s);
 	if (s.len > 0 && s.p[0] == '-')
 		digits++;
-	while (digits < s.len && s.p[digits] >= '0' && s.p[digits] <= '9')
+	while (digits < s.len && ascii_is_digit(s.p[digits]))
 		digits++;
-	unit = trim(str_skip(s, digits));
+	unit = str_trim_blanks(str_skip(s, digits));
 	if (!str_i64(str_of(s.p, digits), &n))
 		return false;
 	if (unit.len == 0)

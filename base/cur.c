@@ -1,4 +1,5 @@
 #include "base/cur_inline.h"
+#include "base/float_bits.h"
 
 struct cur
 cur_of(struct str s)
@@ -74,6 +75,12 @@ cur_be64(struct cur *c)
 	return take_be(c, 8);
 }
 
+double
+cur_double(struct cur *c)
+{
+	return double_of_bits(cur_le64(c));
+}
+
 uint64_t
 cur_varint(struct cur *c)
 {
@@ -97,6 +104,15 @@ cur_varint(struct cur *c)
 			return byte == 0 && shift > 0 ? cur_fail(c) : v;
 	}
 	return cur_fail(c);
+}
+
+uint32_t
+cur_at_most(struct cur *c, uint64_t max)
+{
+	uint64_t n = cur_varint(c);
+
+	c->bad |= n > max;
+	return c->bad ? 0 : (uint32_t)n;
 }
 
 struct str

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/filestore_s3.h"
 #include "base/log.h"
+#include "base/order.h"
 #include "base/text_file.h"
 
 #define FILE_MAX 65536u
@@ -113,12 +114,6 @@ filestore_s3_load_credentials(
 
 /* ---- the shared state ---- */
 
-static uint64_t
-shorter(uint64_t x_us, uint64_t y_us)
-{
-	return x_us < y_us ? x_us : y_us;
-}
-
 static struct s3_credentials
 copy(struct arena *a, const struct s3_credentials *c)
 {
@@ -183,7 +178,7 @@ adopt(struct arena *a, struct s3_signer *signer, const struct s3_grant *grant,
 		make_current(&grant->credentials);
 		shared.renew_us = start_us + grant->lasts_us / 2;
 		shared.expires_us = start_us + grant->lasts_us -
-				    shorter(grant->lasts_us / 10, MARGIN_US);
+				    u64_min(grant->lasts_us / 10, MARGIN_US);
 	}
 	pthread_mutex_unlock(&shared.lock);
 }
@@ -230,7 +225,7 @@ filestore_s3_signer(
     struct arena *a, const struct s3_conf *conf, struct s3_signer *out)
 {
 	uint64_t now_us = clock_mono_us();
-	uint64_t early_us = shorter(conf->timeout_us, EARLY_TIMEOUT_US);
+	uint64_t early_us = u64_min(conf->timeout_us, EARLY_TIMEOUT_US);
 	bool valid, due;
 
 	pthread_mutex_lock(&shared.lock);
@@ -242,7 +237,7 @@ filestore_s3_signer(
 	if (due)
 		shared.renew_us =
 		    now_us + early_us +
-		    shorter((shared.expires_us - now_us) / 4, EARLY_PAUSE_US);
+		    u64_min((shared.expires_us - now_us) / 4, EARLY_PAUSE_US);
 	pthread_mutex_unlock(&shared.lock);
 
 	if (out->access.source == S3_FROM_FILE)

@@ -33,3 +33,16 @@ guard_copy_large(char *to, struct str from)
 	}
 	memcpy(to, from.p, from.len);
 }
+
+void
+guard_quoted(struct buf *b, struct str s, char quote, char escape)
+{
+	buf_u8(b, (uint8_t)quote);
+	for (size_t i = 0; i < s.len; i++) {
+		guard_poll();
+		if (s.p[i] == quote || s.p[i] == escape)
+			buf_u8(b, (uint8_t)escape);
+		buf_u8(b, (uint8_t)s.p[i]);
+	}
+	buf_u8(b, (uint8_t)quote);
+}

@@ -11,6 +11,9 @@
 #define GUARD_COPY_AT_ONCE (4u << 20)
 
 void guard_copy_large(char *to, struct str from);
+/* Appends `s` between two quotes, with `escape` before each quote or escape in
+ * it. Calls guard_poll for each byte. */
+void guard_quoted(struct buf *b, struct str s, char quote, char escape);
 
 static inline struct str
 guard_copy(void *to, struct str from)

@@ -15,16 +15,6 @@ cut(struct str *s, char separator)
 	return head;
 }
 
-static struct str
-trim(struct str s)
-{
-	while (s.len && (s.p[0] == ' ' || s.p[0] == '\t'))
-		s = str_skip(s, 1);
-	while (s.len && (s.p[s.len - 1] == ' ' || s.p[s.len - 1] == '\t'))
-		s.len--;
-	return s;
-}
-
 static bool
 base64_decode(struct arena *a, struct str text, struct str *out)
 {
@@ -49,7 +39,7 @@ struct err *
 http_login_of(
     const struct http_request *r, struct arena *a, struct http_login *out)
 {
-	struct str rest = trim(r->authorization), pair;
+	struct str rest = str_trim_blanks(r->authorization), pair;
 
 	if (!r->authorization.p)
 		return err_hint(
@@ -64,7 +54,7 @@ http_login_of(
 		    "Turn on tls.http, or http_insecure_passwords if the "
 		    "network is protected otherwise.");
 	if (str_ieq(cut(&rest, ' '), STR("Basic")) &&
-	    base64_decode(a, trim(rest), &pair) &&
+	    base64_decode(a, str_trim_blanks(rest), &pair) &&
 	    !memchr(pair.p, 0, pair.len)) {
 		out->user = cut(&pair, ':');
 		out->password = pair;
@@ -119,15 +109,13 @@ http_query_next(
 bool
 http_same_origin(const struct http_request *r)
 {
-	struct str origin = trim(r->origin), host = trim(r->host);
+	struct str origin = str_trim_blanks(r->origin);
+	struct str host = str_trim_blanks(r->host);
 
 	if (!r->origin.p)
 		return true;
-	if (str_has_prefix(origin, STR("http://")))
-		origin = str_skip(origin, strlen("http://"));
-	else if (str_has_prefix(origin, STR("https://")))
-		origin = str_skip(origin, strlen("https://"));
-	else
+	if (!str_take(&origin, STR("http://")) &&
+	    !str_take(&origin, STR("https://")))
 		return false;
 	return host.len && str_ieq(origin, host);
 }
@@ -137,5 +125,5 @@ http_body_is_json(const struct http_request *r)
 {
 	struct str type = r->content_type;
 
-	return str_ieq(trim(cut(&type, ';')), STR(HTTP_JSON));
+	return str_ieq(str_trim_blanks(cut(&type, ';')), STR(HTTP_JSON));
 }

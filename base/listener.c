@@ -167,17 +167,11 @@ listener_open(struct world *w, struct arena *a, const char *addr,
 	return NULL;
 }
 
-static void
-reap(void *arg)
-{
-	arena_free(arg);
-}
-
 void
 listener_close(struct listener *l)
 {
 	ASSERT(l->magic == LISTENER_MAGIC);
 	release(l);
 	/* It may be closed from its own accept_ev. */
-	world_post(l->world, reap, l->arena);
+	world_post(l->world, arena_free_ev, l->arena);
 }

@@ -1,4 +1,5 @@
 /* Converts a line of the log from logfmt to JSON. */
+#include "base/ascii.h"
 #include "base/log_text.h"
 #include "base/map.h"
 
@@ -7,9 +8,8 @@ key_length(struct str s)
 {
 	size_t n = 0;
 
-	while (
-	    n < s.len && ((s.p[n] >= 'a' && s.p[n] <= 'z') ||
-			     (s.p[n] >= '0' && s.p[n] <= '9') || s.p[n] == '_'))
+	while (n < s.len && ((s.p[n] >= 'a' && s.p[n] <= 'z') ||
+				ascii_is_digit(s.p[n]) || s.p[n] == '_'))
 		n++;
 	return n < s.len && s.p[n] == '=' ? n : 0;
 }

@@ -617,19 +617,13 @@ real_net_listen(struct world *w, struct arena *a, const char *addr,
 	return NULL;
 }
 
-static void
-reap_listener(void *arg)
-{
-	arena_free(arg);
-}
-
 void
 real_net_unlisten(struct net_listener *l)
 {
 	ASSERT(l->magic == NET_LIST_MAGIC);
 	listener_close(l->listener);
 	l->magic = 0;
-	world_post(l->world, reap_listener, l->arena);
+	world_post(l->world, arena_free_ev, l->arena);
 }
 
 /* ---- connecting ---- */

@@ -96,8 +96,7 @@ sort_items(struct sorter *s)
 		return NULL;
 	s->n = s->top;
 	s->bounded = true;
-	s->bound.len = 0;
-	buf_str(&s->bound, sort_item_key(&s->items[s->n - 1]));
+	buf_set(&s->bound, sort_item_key(&s->items[s->n - 1]));
 	return NULL;
 }
 

@@ -64,6 +64,16 @@ str_i64(struct str s, int64_t *out)
 	return true;
 }
 
+struct str
+str_trim_blanks(struct str s)
+{
+	while (s.len && (s.p[0] == ' ' || s.p[0] == '\t'))
+		s = str_skip(s, 1);
+	while (s.len && (s.p[s.len - 1] == ' ' || s.p[s.len - 1] == '\t'))
+		s.len--;
+	return s;
+}
+
 /* Bytes of the well-formed character at p, 0 when there is none. The first
  * continuation byte has a narrower range after E0, ED, F0 and F4: that rules
  * out long forms, surrogates and what lies above U+10FFFF. */

@@ -73,12 +73,31 @@ str_take(struct str *s, struct str prefix)
 	return true;
 }
 
+static inline bool
+str_take_char(struct str *s, char c)
+{
+	return str_take(s, str_of(&c, 1));
+}
+
+#define STR_FNV_START 2166136261u
+
+/* Continues the 32-bit FNV-1a hash `h` over the bytes of s. */
+static inline uint32_t
+str_fnv(uint32_t h, struct str s)
+{
+	for (size_t i = 0; i < s.len; i++)
+		h = (h ^ (uint8_t)s.p[i]) * 16777619u;
+	return h;
+}
+
 bool str_ieq(struct str a, struct str b); /* ASCII case folded */
 /* The value of a hexadecimal digit; -1 for another character. */
 int str_hex_digit(char c);
 /* Decimal without sign or blanks; false on anything else or overflow. */
 bool str_u64(struct str s, uint64_t *out);
 bool str_i64(struct str s, int64_t *out);
+/* Removes spaces and tabs from both ends. */
+struct str str_trim_blanks(struct str s);
 /* Takes the next item off a list with commas, without blanks around it; empty:
  * there is none left. */
 struct str str_next_item(struct str *list);

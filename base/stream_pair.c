@@ -65,12 +65,6 @@ release(void *arg)
 }
 
 static void
-reap(void *arg)
-{
-	arena_free(arg);
-}
-
-static void
 pair_close(struct stream *s)
 {
 	struct half *h = half_of(s), *to = h->other;
@@ -83,7 +77,7 @@ pair_close(struct stream *s)
 		/* What waits there to be sent has nobody to read it. */
 		stream_gone(&to->s, evbuffer_get_length(to->s.out) > 0);
 	}
-	world_post(s->world, reap, s->arena);
+	world_post(s->world, arena_free_ev, s->arena);
 }
 
 static const struct stream_ops pair_ops = {

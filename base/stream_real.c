@@ -51,17 +51,11 @@ release(void *arg)
 }
 
 static void
-reap(void *arg)
-{
-	arena_free(arg);
-}
-
-static void
 die(struct real_stream *r)
 {
 	timer_clear(r->s.world, &r->linger);
 	sock_stop(&r->sock);
-	world_post(r->s.world, reap, r->s.arena);
+	world_post(r->s.world, arena_free_ev, r->s.arena);
 }
 
 /* Closing, in as many calls as it takes. */
@@ -352,7 +346,7 @@ stream_unlisten(struct stream_listener *l)
 	ASSERT(l->magic == STREAM_LIST_MAGIC);
 	listener_close(l->listener);
 	l->magic = 0;
-	world_post(l->world, reap, l->arena);
+	world_post(l->world, arena_free_ev, l->arena);
 }
 
 static void *

@@ -3,6 +3,8 @@
  * of insertions. */
 #include "base/tree.h"
 
+#include "base/order.h"
+
 #include <stdatomic.h>
 
 #include "base/arena.h"
@@ -32,17 +34,7 @@ struct tree {
 static uint32_t
 position(const struct tree *t, uint64_t key)
 {
-	uint32_t low = 0, high = t->n;
-
-	while (low < high) {
-		uint32_t middle = (low + high) / 2;
-
-		if (t->keys[middle] < key)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return order_rank(&key, t->keys, t->n, sizeof *t->keys, order_u64);
 }
 
 static uint64_t

@@ -61,18 +61,10 @@ static void
 csv_value(
     struct buf *b, const struct wire_copy_opts *o, struct str v, bool quotes)
 {
-	if (!quotes) {
+	if (quotes)
+		guard_quoted(b, v, o->quote, o->escape);
+	else
 		guard_append(b, v);
-		return;
-	}
-	buf_u8(b, (uint8_t)o->quote);
-	for (size_t i = 0; i < v.len; i++) {
-		guard_poll();
-		if (v.p[i] == o->quote || v.p[i] == o->escape)
-			buf_u8(b, (uint8_t)o->escape);
-		buf_u8(b, (uint8_t)v.p[i]);
-	}
-	buf_u8(b, (uint8_t)o->quote);
 }
 
 void

@@ -1,3 +1,4 @@
+#include "base/ascii.h"
 #include "wire/function_call.h"
 #include "wire/msg.h"
 
@@ -112,12 +113,6 @@ wire_startup_read(struct arena *a, struct str body, struct wire_startup *out)
 	return startup_options(a, &c, out);
 }
 
-static bool
-is_blank(char c)
-{
-	return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
 /* One blank-separated word of `options`; a backslash takes the next character
  * as it is. False at the end. */
 static bool
@@ -126,12 +121,12 @@ options_word(struct arena *a, struct str *rest, struct str *word)
 	struct buf b;
 	size_t i = 0;
 
-	while (i < rest->len && is_blank(rest->p[i]))
+	while (i < rest->len && ascii_is_space(rest->p[i]))
 		i++;
 	if (i == rest->len)
 		return false;
 	buf_init(&b, a);
-	for (; i < rest->len && !is_blank(rest->p[i]); i++) {
+	for (; i < rest->len && !ascii_is_space(rest->p[i]); i++) {
 		if (rest->p[i] == '\\' && i + 1 < rest->len)
 			i++;
 		buf_u8(&b, (uint8_t)rest->p[i]);

@@ -1,4 +1,5 @@
 /* The grammar of replication commands, which is not that of SQL. */
+#include "base/ascii.h"
 #include "wire/replication.h"
 
 enum token { END, WORD, QUOTED_NAME, STRING, MARK, UNTERMINATED };
@@ -14,15 +15,9 @@ struct parser {
 /* ---- tokens ---- */
 
 static bool
-is_blank(char c)
-{
-	return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
-static bool
 ends_word(char c)
 {
-	return is_blank(c) || !c || strchr("(),;'\"", c);
+	return ascii_is_space(c) || !c || strchr("(),;'\"", c);
 }
 
 static enum token
@@ -46,7 +41,7 @@ scan(struct parser *p, struct buf *b)
 {
 	size_t n = 0;
 
-	while (p->rest.len && is_blank(p->rest.p[0]))
+	while (p->rest.len && ascii_is_space(p->rest.p[0]))
 		p->rest = str_skip(p->rest, 1);
 	if (!p->rest.len)
 		return END;

@@ -1,5 +1,7 @@
 #include "cluster/acl_index.h"
 
+#include "base/order.h"
+
 #include <stdlib.h>
 
 #include "cluster/catalog_int.h"
@@ -17,14 +19,6 @@ struct cl_acl_index {
 	uint32_t n;
 };
 
-static int
-by_key(const void *left, const void *right)
-{
-	uint64_t x = *(const uint64_t *)left, y = *(const uint64_t *)right;
-
-	return (x > y) - (x < y);
-}
-
 static const struct cl_acl_index *
 prepend(struct arena *a, struct str stored, const struct cl_acl_index *list)
 {
@@ -38,7 +32,7 @@ prepend(struct arena *a, struct str stored, const struct cl_acl_index *list)
 	*index = (struct cl_acl_index){list, stored, NEW_N(a, uint64_t, n), n};
 	for (uint32_t i = 0; cl_acl_entry(stored, i, &g); i++)
 		index->keys[i] = cl_pair_key(g.rights, g.grantee);
-	qsort(index->keys, n, sizeof *index->keys, by_key);
+	qsort(index->keys, n, sizeof *index->keys, order_u64);
 	return index;
 }
 
@@ -75,17 +69,8 @@ cl_acl_index_of(const struct cl_securable *s, struct str stored)
 static uint32_t
 seek(const struct cl_acl_index *index, uint64_t key)
 {
-	uint32_t low = 0, high = index->n;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (index->keys[middle] < key)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return order_rank(
+	    &key, index->keys, index->n, sizeof *index->keys, order_u64);
 }
 
 static bool

@@ -4,6 +4,7 @@
  * at or within which some member has a bound. Bands are not stored: each plan
  * derives them, chooses their targets, and cuts the members where those differ.
  */
+#include "base/order.h"
 #include "cluster/balancer_int.h"
 
 #include <stdlib.h>
@@ -125,12 +126,6 @@ guide_of(const struct plan *p, const struct plan_family *f)
 
 /* ---- bands ---- */
 
-static int
-by_key(const void *a, const void *b)
-{
-	return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
-
 static void
 list_bands(const struct plan *p, struct plan_family *f)
 {
@@ -146,10 +141,8 @@ list_bands(const struct plan *p, struct plan_family *f)
 		for (uint32_t i = 0; i < t->n; i++)
 			starts[n++] =
 			    cl_tenant_of(bands->def, t->shards[i].is.start);
-	qsort(starts, n, sizeof *starts, by_key);
-	for (size_t i = 0; i < n; i++)
-		if (!i || !str_eq(starts[i], starts[bands->n - 1]))
-			starts[bands->n++] = starts[i];
+	bands->n =
+	    (uint32_t)order_distinct(starts, n, sizeof *starts, order_str);
 	bands->shards = NEW_N(p->arena, struct plan_shard, bands->n);
 	for (uint32_t i = 0; i < bands->n; i++)
 		bands->shards[i] = (struct plan_shard){

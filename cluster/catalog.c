@@ -3,6 +3,8 @@
  * share the trees and their objects, which therefore never change. */
 #include "cluster/catalog.h"
 
+#include "base/order.h"
+
 #include <stdlib.h>
 
 #include "base/arena_sized.h"
@@ -59,8 +61,8 @@ cl_catalog_unref(struct cl_catalog *c)
 	arena_free(c->arena);
 }
 
-static void
-unref_ev(void *arg)
+void
+cl_catalog_unref_ev(void *arg)
 {
 	cl_catalog_unref(arg);
 }
@@ -68,7 +70,7 @@ unref_ev(void *arg)
 void
 cl_catalog_keep(struct cl_catalog *c, struct arena *a)
 {
-	arena_cleanup(a, unref_ev, c);
+	arena_cleanup(a, cl_catalog_unref_ev, c);
 }
 
 uint64_t
@@ -221,14 +223,6 @@ put_object(struct builder *b, const struct cl_object *o)
 	ASSERT(!err);
 }
 
-static int
-version_sort(const void *x, const void *y)
-{
-	uint64_t a = *(const uint64_t *)x, b = *(const uint64_t *)y;
-
-	return a < b ? -1 : a > b;
-}
-
 /* Forgets the older half of the deleted objects when there are too many, and
  * raises the floor to the newest one forgotten. */
 static void
@@ -244,7 +238,7 @@ forget_deleted(struct cl_catalog *c)
 	versions = NEW_N(c->arena, uint64_t, n);
 	for (uint64_t key = 0; (item = tree_next(c->deleted, &key, 0)); key++)
 		versions[k++] = item->version;
-	qsort(versions, n, sizeof *versions, version_sort);
+	qsort(versions, n, sizeof *versions, order_u64);
 	if (versions[n / 2] > c->floor)
 		c->floor = versions[n / 2];
 	for (uint64_t key = 0; (item = tree_next(c->deleted, &key, 0)); key++)

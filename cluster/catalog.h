@@ -173,6 +173,7 @@ enum cl_inherit { CL_INHERIT_AS_MEMBER, CL_INHERIT_ALWAYS, CL_INHERIT_NEVER };
 
 /* A role's direct membership in another role. */
 struct cl_membership {
+	/* order_u32 compares the first field. */
 	uint32_t role;
 	uint32_t grantor; /* may have been dropped */
 	bool admin;       /* WITH ADMIN OPTION */
@@ -290,6 +291,7 @@ struct cl_check {
 #define CL_COL_FLAGS       255u /* all of them */
 
 struct cl_column {
+	/* order_u32 compares the first field. */
 	uint32_t id; /* from 1, never reused in the table */
 	struct str name;
 	uint32_t type; /* PostgreSQL type OID; text for CL_COL_MIXED */
@@ -318,6 +320,12 @@ struct cl_column {
 	/* For type name: collation 0 means the default, and not "C". */
 	bool default_collation;
 };
+
+static inline bool
+cl_column_is_visible(const struct cl_column *c)
+{
+	return !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED));
+}
 
 #define CL_COLUMNS_MAX     1600
 #define CL_KEY_COLUMNS_MAX 32
@@ -977,6 +985,7 @@ struct cl_catalog;
 struct cl_catalog *cl_catalog_new(void);
 struct cl_catalog *cl_catalog_ref(struct cl_catalog *c);
 void cl_catalog_unref(struct cl_catalog *c);
+void cl_catalog_unref_ev(void *arg); /* the same, for use as a callback */
 /* Gives `a` a reference that the caller has: the snapshot lives as long. */
 void cl_catalog_keep(struct cl_catalog *c, struct arena *a);
 uint64_t cl_catalog_version(const struct cl_catalog *c);

@@ -1,4 +1,5 @@
 /* The columns and the primary key of a table. */
+#include "base/order.h"
 #include "cluster/catalog.h"
 #include "cluster/system_column.h"
 
@@ -18,22 +19,14 @@ cl_table_column(const struct cl_table *t, struct str name)
 const struct cl_column *
 cl_table_column_id(const struct cl_table *t, uint32_t id)
 {
-	uint32_t lo = 0, hi = t->n_columns;
+	const struct cl_column *all = t->columns, *found;
+	uint32_t n = t->n_columns;
 
 	/* Ids count from 1, and have gaps only after DROP COLUMN. */
-	if (id && id <= hi && t->columns[id - 1].id == id)
-		return &t->columns[id - 1];
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (t->columns[mid].id == id)
-			return &t->columns[mid];
-		if (t->columns[mid].id < id)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return cl_system_column(id);
+	if (id && id <= n && all[id - 1].id == id)
+		return &all[id - 1];
+	found = n ? bsearch(&id, all, n, sizeof *all, order_u32) : NULL;
+	return found ? found : cl_system_column(id);
 }
 
 bool

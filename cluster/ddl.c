@@ -38,12 +38,6 @@ struct cl_ddl {
 	struct str predefined; /* a predefined role that it tried to change */
 };
 
-static void
-release(void *catalog)
-{
-	cl_catalog_unref(catalog);
-}
-
 struct cl_ddl *
 cl_ddl_new(struct arena *a, struct cl_catalog *c)
 {
@@ -51,7 +45,7 @@ cl_ddl_new(struct arena *a, struct cl_catalog *c)
 
 	d->arena = a;
 	d->catalog = cl_catalog_ref(c);
-	arena_cleanup(a, release, c);
+	arena_cleanup(a, cl_catalog_unref_ev, c);
 	d->conds = map_new(a);
 	d->writes = map_new(a);
 	d->objects = map_new(a);
@@ -320,7 +314,7 @@ cl_ddl_outcome(struct cl_ddl *d)
 	changed = changed_objects(d, false, &n);
 	d->outcome = cl_catalog_apply(
 	    d->catalog, cl_catalog_version(d->catalog), changed, n);
-	arena_cleanup(d->arena, release, d->outcome);
+	arena_cleanup(d->arena, cl_catalog_unref_ev, d->outcome);
 	return d->outcome;
 }
 

@@ -1,5 +1,6 @@
 #include "cluster/key.h"
 
+#include "base/float_bits.h"
 #include "cluster/key_int.h"
 #include "cluster/msg.h"
 
@@ -192,18 +193,14 @@ double_to_order(double v)
 		v = __builtin_nan(""); /* the positive quiet one */
 	if (v == 0)
 		v = 0; /* -0 too */
-	memcpy(&u, &v, sizeof u);
+	u = double_bits(v);
 	return u >> 63 ? ~u : u | 1ULL << 63;
 }
 
 static double
 double_of_order(uint64_t u)
 {
-	double v;
-
-	u = u >> 63 ? u & INT64_MAX : ~u;
-	memcpy(&v, &u, sizeof v);
-	return v;
+	return double_of_bits(u >> 63 ? u & INT64_MAX : ~u);
 }
 
 void

@@ -2,6 +2,7 @@
  * and the digits, two to a byte, complemented when the value is negative. */
 #include "cluster/key.h"
 
+#include "base/ascii.h"
 #include "cluster/key_int.h"
 
 enum num_class { /* in the order of the values; on disk */
@@ -27,7 +28,7 @@ num_canonical(const struct cl_num *v)
 	if (!v->sign)
 		return !n;
 	for (size_t i = 0; i < n; i++)
-		if (v->digits.p[i] < '0' || v->digits.p[i] > '9')
+		if (!ascii_is_digit(v->digits.p[i]))
 			return false;
 	return n && v->digits.p[0] != '0' && v->digits.p[n - 1] != '0';
 }

@@ -112,20 +112,13 @@ cl_key_set_add(struct cl_key_set *s, uint64_t hash, uint32_t savepoint)
 	return &item_at(s, s->n)->label;
 }
 
-static void
-set_bound(struct buf *bound, struct str key)
-{
-	bound->len = 0;
-	buf_str(bound, key);
-}
-
 void
 cl_key_set_widen(struct cl_key_set *s, struct str key, uint32_t savepoint)
 {
 	if (!s->has_range || cl_key_cmp(key, buf_view(&s->first)) < 0)
-		set_bound(&s->first, key);
+		buf_set(&s->first, key);
 	if (!s->has_range || cl_key_cmp(key, buf_view(&s->last)) > 0)
-		set_bound(&s->last, key);
+		buf_set(&s->last, key);
 	if (!s->has_range || savepoint < s->range_savepoint)
 		s->range_savepoint = savepoint;
 	s->has_range = true;

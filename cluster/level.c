@@ -1,5 +1,6 @@
 #include "cluster/level.h"
 
+#include "base/order.h"
 #include "cluster/feature.h"
 #include "cluster/needs.h"
 
@@ -72,17 +73,11 @@ enum {
 static bool
 is_listed(const uint32_t *list, size_t n, uint64_t id)
 {
-	size_t low = 0, high = n;
+	uint32_t key = (uint32_t)id;
+	uint32_t at =
+	    order_rank(&key, list, (uint32_t)n, sizeof *list, order_u32);
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (list[middle] < id)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low < n && list[low] == id;
+	return at < n && list[at] == id;
 }
 
 static bool

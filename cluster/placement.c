@@ -1,5 +1,6 @@
 /* Handing out the slots of a placement, and moving them. */
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/catalog.h"
 
 #include <stdlib.h>
@@ -33,18 +34,10 @@ ring_of(struct arena *a, const struct cl_catalog *c,
 	return cl_ring_new(a, m, *n);
 }
 
-static int
-by_id(const void *x, const void *y)
-{
-	const uint32_t *a = x, *b = y;
-
-	return *a < *b ? -1 : *a > *b;
-}
-
 void
 cl_placement_pin(struct cl_placement *p, uint32_t *pins, uint32_t n)
 {
-	qsort(pins, n, sizeof *pins, by_id);
+	qsort(pins, n, sizeof *pins, order_u32);
 	p->kind = CL_PLACE_PINS;
 	p->replication = 0;
 	p->pins = pins;

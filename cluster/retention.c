@@ -76,21 +76,13 @@ cl_retention_trim(
 	return buf_view(&kept);
 }
 
-static bool
-take_prefix(struct str *s, const char *prefix)
-{
-	if (!str_has_prefix(*s, str_c(prefix)))
-		return false;
-	*s = str_skip(*s, strlen(prefix));
-	return true;
-}
-
 /* Leaves *value alone for each process's own value. */
 static bool
 read_key(struct str key, const char *name, int64_t *value)
 {
-	return take_prefix(&key, CL_FORMER_MARK) && take_prefix(&key, name) &&
-	       take_prefix(&key, ":") && (!key.len || str_i64(key, value));
+	return str_take(&key, str_c(CL_FORMER_MARK)) &&
+	       str_take(&key, str_c(name)) && str_take(&key, STR(":")) &&
+	       (!key.len || str_i64(key, value));
 }
 
 static bool

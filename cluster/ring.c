@@ -4,9 +4,11 @@
 #include <xxhash.h>
 
 #include "base/err.h"
+#include "base/order.h"
 #include "cluster/token.h"
 
 struct ring_point {
+	/* order_u64 compares the first field. */
 	uint64_t token;
 	uint32_t member; /* index into ids, zones */
 };
@@ -38,14 +40,6 @@ ring_token(uint32_t id, uint32_t vnode)
 		key[4 + i] = (uint8_t)(vnode >> 8 * i);
 	}
 	return XXH3_64bits(key, sizeof key);
-}
-
-static int
-ring_member_cmp(const void *x, const void *y)
-{
-	const struct cl_ring_member *a = x, *b = y;
-
-	return a->id < b->id ? -1 : a->id > b->id;
 }
 
 static int
@@ -100,7 +94,7 @@ cl_ring_new(struct arena *a, const struct cl_ring_member *members, size_t n)
 		points += members[i].vnodes;
 	}
 	if (r->n)
-		qsort(m, r->n, sizeof *m, ring_member_cmp);
+		qsort(m, r->n, sizeof *m, order_u32);
 	r->ids = NEW_N(a, uint32_t, r->n + 1);
 	r->zones = NEW_N(a, uint32_t, r->n + 1);
 	r->order = NEW_N(a, uint32_t, r->n + 1);
@@ -129,17 +123,8 @@ cl_ring_limit(struct cl_ring *r, uint32_t slots)
 static size_t
 ring_search(const struct cl_ring *r, uint64_t token)
 {
-	size_t lo = 0, hi = r->n_points;
-
-	while (lo < hi) {
-		size_t mid = lo + (hi - lo) / 2;
-
-		if (r->points[mid].token < token)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	return order_rank(&token, r->points, (uint32_t)r->n_points,
+	    sizeof *r->points, order_u64);
 }
 
 /* Fills r->order with all members, each where it is first met. */

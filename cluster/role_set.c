@@ -1,5 +1,7 @@
 #include "cluster/role_set.h"
 
+#include "base/order.h"
+
 #include <stdlib.h>
 
 #include "cluster/catalog_stamp.h"
@@ -21,17 +23,7 @@ static _Thread_local uint64_t tick;
 uint32_t
 cl_role_set_seek(const struct cl_role_set *s, uint32_t id)
 {
-	uint32_t low = 0, high = s->n;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (s->ids[middle] < id)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return order_rank(&id, s->ids, s->n, sizeof *s->ids, order_u32);
 }
 
 bool
@@ -88,14 +80,6 @@ list_administered(
 	return ids;
 }
 
-static int
-by_id(const void *left, const void *right)
-{
-	uint32_t x = *(const uint32_t *)left, y = *(const uint32_t *)right;
-
-	return (x > y) - (x < y);
-}
-
 static void
 compute(const struct cl_catalog *c, struct cached *e)
 {
@@ -110,7 +94,7 @@ compute(const struct cl_catalog *c, struct cached *e)
 	e->ids = NEW_N(e->arena, uint32_t, e->n + 1);
 	if (e->n)
 		memcpy(e->ids, ids, e->n * sizeof *ids);
-	qsort(e->ids, e->n, sizeof *ids, by_id);
+	qsort(e->ids, e->n, sizeof *ids, order_u32);
 	arena_free(scratch);
 }
 

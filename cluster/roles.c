@@ -1,6 +1,7 @@
 #include "cluster/roles.h"
 
 #include "base/map.h"
+#include "base/order.h"
 #include "cluster/role_set.h"
 
 /* From 1970 to 2000, where SQL timestamps start. */
@@ -102,19 +103,11 @@ cl_memberships_max(const struct cl_catalog *c)
 const struct cl_membership *
 cl_role_membership(const struct cl_role *member, uint32_t role)
 {
-	uint32_t low = 0, high = member->n_member_of;
+	const struct cl_membership *all = member->member_of;
+	uint32_t n = member->n_member_of;
+	uint32_t at = order_rank(&role, all, n, sizeof *all, order_u32);
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (member->member_of[middle].role < role)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low < member->n_member_of && member->member_of[low].role == role
-		   ? &member->member_of[low]
-		   : NULL;
+	return at < n && all[at].role == role ? &all[at] : NULL;
 }
 
 bool

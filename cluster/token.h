@@ -15,6 +15,7 @@ uint64_t cl_token(struct str placement_key);
 uint16_t cl_slot(uint64_t token, uint32_t slots);
 
 struct cl_ring_member {
+	/* order_u32 compares the first field. */
 	uint32_t id;
 	struct str zone; /* empty: none */
 	uint32_t vnodes;

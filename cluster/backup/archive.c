@@ -62,8 +62,7 @@ write_head(struct cl_archive *ar, struct arena *a)
 	if (e && err_is(e, FILESTORE_MISSING))
 		e = cl_small_swap(&f, STR_NONE, bytes);
 	TRY(e);
-	ar->stored.len = 0;
-	buf_str(&ar->stored, bytes);
+	buf_set(&ar->stored, bytes);
 	return NULL;
 }
 

@@ -234,8 +234,7 @@ cl_backup_put(
 	if (low >= CL_BACKUP_RUNS_MAX)
 		low = CL_BACKUP_RUNS_MAX - 1;
 	s = low < b->n ? b->streams[low] : cl_backup_stream(b);
-	s->last.len = 0;
-	buf_str(&s->last, key);
+	buf_set(&s->last, key);
 	return cl_backup_add(s, a, key, value);
 }
 

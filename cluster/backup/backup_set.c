@@ -1,5 +1,7 @@
 #include "cluster/backup/backup_set.h"
 
+#include "base/order.h"
+
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -347,15 +349,6 @@ remove_backup(struct filestore *s, struct arena *a, const char *folder)
 	return has_others ? NULL : filestore_remove(s, a, folder);
 }
 
-static int
-compare_number(const void *number, const void *attempt)
-{
-	uint64_t x = *(const uint64_t *)number;
-	uint64_t y = ((const struct cl_set_attempt *)attempt)->number;
-
-	return (x > y) - (x < y);
-}
-
 static bool
 is_obsolete(const struct cl_backup_set *s, uint64_t number)
 {
@@ -363,7 +356,7 @@ is_obsolete(const struct cl_backup_set *s, uint64_t number)
 		return true;
 	return number > s->forgotten && number < s->last.number &&
 	       (!s->n || !bsearch(&number, s->backups, s->n, sizeof *s->backups,
-			     compare_number));
+			     order_u64));
 }
 
 struct err *

@@ -15,6 +15,7 @@
 #define CL_SET_NAME "SCHEDULE"
 
 struct cl_set_attempt {
+	/* order_u64 compares the first field. */
 	uint64_t number;     /* from 1 */
 	uint64_t started_us; /* Unix time */
 };

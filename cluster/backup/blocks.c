@@ -170,8 +170,7 @@ add_to_piece(
 	p->high_slot = slot > p->high_slot ? slot : p->high_slot;
 	p->rows++;
 	p->bytes += bytes;
-	w->last.len = 0;
-	buf_str(&w->last, key);
+	buf_set(&w->last, key);
 	return NULL;
 }
 

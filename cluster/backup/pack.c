@@ -1,6 +1,7 @@
 #include <stdio.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/backup/pack_int.h"
 
 /* A pack is read and written in memory. Larger files gain little from one. */
@@ -73,19 +74,12 @@ static const struct cl_chain_file *
 own_file(const struct cl_chain_files *f, uint64_t number)
 {
 	const struct cl_chain_file *all = f->segments.items, *best = NULL;
-	uint32_t low = 0, high = f->segments.n;
+	uint32_t n = f->segments.n;
+	uint32_t at = order_rank(&number, all, n, sizeof *all, order_u64);
 
-	while (low < high) {
-		uint32_t middle = (low + high) / 2;
-
-		if (all[middle].first < number)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	for (; low < f->segments.n && all[low].first == number; low++)
-		if (!best || all[low].term > best->term)
-			best = &all[low];
+	for (; at < n && all[at].first == number; at++)
+		if (!best || all[at].term > best->term)
+			best = &all[at];
 	return best;
 }
 

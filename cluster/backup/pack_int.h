@@ -10,6 +10,7 @@
 
 /* A pack, or with first == last the file of one segment. */
 struct cl_chain_file {
+	/* order_u64 compares the first field. */
 	uint64_t first, last;
 	uint64_t term;
 	struct err *damage; /* that a reader has found in the pack */

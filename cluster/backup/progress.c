@@ -89,8 +89,7 @@ store(struct cl_backup *b, struct arena *a, const struct checkpoint *c,
 	TRY(mutate("backup_progress_replaced")
 		? filestore_replace(b->store, a, f.name, bytes)
 		: cl_large_swap(&f, expected, bytes));
-	b->progress.len = 0;
-	buf_str(&b->progress, bytes);
+	buf_set(&b->progress, bytes);
 	return NULL;
 }
 

@@ -73,6 +73,7 @@ cl_stamp cl_archive_newest(struct filestore *s, struct arena *a);
 
 /* Stamps that can be restored, both ends included. */
 struct cl_period {
+	/* order_u64 compares the first field. */
 	cl_stamp from, to;
 };
 

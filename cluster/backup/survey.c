@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "base/order.h"
 #include "cluster/backup/backup_set.h"
 #include "cluster/backup/blocks_int.h"
 #include "cluster/backup/merge_int.h"
@@ -219,14 +220,6 @@ check_end(struct survey *s, const struct cl_head *h)
 	    cl_omissions_text(&missing, s->arena));
 }
 
-static int
-compare_periods(const void *x, const void *y)
-{
-	const struct cl_period *p = x, *q = y;
-
-	return (p->from > q->from) - (p->from < q->from);
-}
-
 /* A chain may reach past the start of the next one. */
 static void
 merge_periods(struct survey *s)
@@ -235,7 +228,7 @@ merge_periods(struct survey *s)
 	size_t n = 0;
 
 	if (s->n)
-		qsort(p, s->n, sizeof *p, compare_periods);
+		qsort(p, s->n, sizeof *p, order_u64);
 	for (uint32_t i = 0; i < s->n; i++)
 		if (!n || p[i].from > p[n - 1].to + 1)
 			p[n++] = p[i];

@@ -282,3 +282,23 @@ ex_decode(struct arena *a, struct str bytes, struct expr **out)
 	*out = e;
 	return NULL;
 }
+
+struct err *
+ex_decode_optional(struct arena *a, struct cur *c, struct expr **out)
+{
+	struct str tree = cur_lenstr(c);
+
+	*out = NULL;
+	return tree.len ? ex_decode(a, tree, out) : NULL;
+}
+
+void
+ex_encode_optional(struct buf *b, const struct expr *e)
+{
+	struct buf tree;
+
+	buf_init(&tree, b->arena);
+	if (e)
+		ex_encode(&tree, e);
+	buf_lenstr(b, buf_view(&tree));
+}

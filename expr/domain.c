@@ -62,8 +62,8 @@ ex_read_intervals(struct arena *a, struct expr *text, int32_t typmod)
 BODY(read_intervals)
 {
 	UNUSED(n);
-	return ex_in_assigned(ctx->arena, ctx->env ? ctx->env : &ex_env_default,
-	    out->type, (int32_t)args[1].u.i, args[0].u.s, out);
+	return ex_in_assigned(ctx->arena, ex_env_of(ctx), out->type,
+	    (int32_t)args[1].u.i, args[0].u.s, out);
 }
 
 static const struct ex_func funcs[] = {

@@ -106,6 +106,13 @@ struct ex_ctx {
 	void *executor;
 };
 
+/* The context's environment, or the default one if it has none. */
+static inline const struct ex_env *
+ex_env_of(const struct ex_ctx *ctx)
+{
+	return ctx->env ? ctx->env : &ex_env_default;
+}
+
 /* A call whose work may grow with the square of its arguments asks now and
  * then. In a session this can yield and fails on cancel; on a node it is 54001
  * after EX_WORK_MAX_US. Zero at the start of the call. */
@@ -139,6 +146,10 @@ void ex_encode(struct buf *b, const struct expr *e);
 /* Safe on any bytes: what comes back is well-typed and passes ex_can_travel.
  * 0A000 names an id that this build does not know, 08P01 anything else. */
 struct err *ex_decode(struct arena *a, struct str bytes, struct expr **out);
+/* The same with a length prefix, for an expression that may be NULL. */
+void ex_encode_optional(struct buf *b, const struct expr *e);
+struct err *ex_decode_optional(
+    struct arena *a, struct cur *c, struct expr **out);
 
 /* Constructors: position 0, typmod -1; args arrays are kept, not copied. */
 struct expr *ex_const(struct arena *a, struct val v);

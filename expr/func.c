@@ -49,10 +49,8 @@ hash_id(uint32_t id)
 static uint32_t
 hash_name(struct str s)
 {
-	uint32_t h = 2166136261u;
+	uint32_t h = str_fnv(STR_FNV_START, s);
 
-	for (size_t i = 0; i < s.len; i++)
-		h = (h ^ (uint8_t)s.p[i]) * 16777619u;
 	return (h ^ h >> 16) & (BUCKETS - 1);
 }
 

@@ -15,7 +15,7 @@ BODY(cast_out)
 
 	UNUSED(n);
 	buf_init(&b, ctx->arena);
-	ex_out(&b, ctx->env ? ctx->env : &ex_env_default, args[0]);
+	ex_out(&b, ex_env_of(ctx), args[0]);
 	ex_set_str(out, buf_view(&b));
 	return NULL;
 }
@@ -34,8 +34,8 @@ ex_cast_in(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 		    "cannot cast type %s to %s",
 		    ex_type_format(ctx->arena, args[0].type, -1),
 		    ex_type_format(ctx->arena, out->type, -1));
-	return ex_in(ctx->arena, ctx->env ? ctx->env : &ex_env_default,
-	    out->type, -1, args[0].u.s, out);
+	return ex_in(
+	    ctx->arena, ex_env_of(ctx), out->type, -1, args[0].u.s, out);
 }
 
 BODY(cast_keep)
@@ -104,8 +104,7 @@ ex_cast_value(const struct ex_ctx *ctx, struct val v, uint32_t type,
 	if (v.null)
 		return NULL;
 	if (v.type == EX_UNKNOWN)
-		TRY(ex_in(ctx->arena, ctx->env ? ctx->env : &ex_env_default,
-		    type, -1, v.u.s, &cast));
+		TRY(ex_in(ctx->arena, ex_env_of(ctx), type, -1, v.u.s, &cast));
 	else if (f)
 		TRY(f->fn(ctx, &v, 1, &cast));
 	else

@@ -72,7 +72,7 @@ cmp_moment(const struct ex_ctx *ctx, const struct val *v)
 	int64_t x, y;
 
 	if (v[0].type == EX_TIMESTAMPTZ || v[1].type == EX_TIMESTAMPTZ) {
-		z = dt_zone_env(ctx->env ? ctx->env : &ex_env_default);
+		z = dt_zone_env(ex_env_of(ctx));
 		zone = &z;
 	}
 	x = moment(&v[0], zone);

@@ -91,8 +91,7 @@ SET_NEXT(numeric_next)
 	s->ended = num_add(ctx->arena, out->u.s, s->step, &next) != NULL;
 	if (s->ended)
 		return NULL;
-	s->at.len = 0;
-	buf_str(&s->at, next);
+	buf_set(&s->at, next);
 	return NULL;
 }
 

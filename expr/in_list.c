@@ -25,12 +25,6 @@ struct sorted {
 	struct val values[];
 };
 
-static int
-by_value(const void *x, const void *y)
-{
-	return ex_item_cmp(*(const struct val *)x, *(const struct val *)y);
-}
-
 static struct sorted *
 sorted_new(struct arena *a, uint32_t type, uint32_t room)
 {
@@ -50,7 +44,7 @@ sorted_add(struct sorted *s, const struct val *v)
 		return;
 	}
 	if (s->n && !s->disordered)
-		s->disordered = by_value(&s->values[s->n - 1], v) > 0;
+		s->disordered = ex_item_order(&s->values[s->n - 1], v) > 0;
 	s->values[s->n++] = *v;
 }
 
@@ -60,7 +54,7 @@ sorted_end(struct arena *a, struct sorted *s)
 	struct ex_site *site = ex_site_new(a);
 
 	if (s->disordered)
-		guard_sort(s->values, s->n, sizeof *s->values, by_value);
+		guard_sort(s->values, s->n, sizeof *s->values, ex_item_order);
 	site->state = s;
 	return site;
 }

@@ -1,5 +1,8 @@
 #include "expr/large.h"
 
+#include "base/ascii.h"
+#include "cluster/publication.h"
+
 #include <lz4.h>
 #include <xxhash.h>
 
@@ -162,8 +165,7 @@ ex_large_target(const struct cl_table *t)
 
 		if (!str_eq(name, STR("toast_tuple_target")))
 			continue;
-		for (; i < value.len && value.p[i] >= '0' && value.p[i] <= '9';
-		     i++)
+		for (; i < value.len && ascii_is_digit(value.p[i]); i++)
 			target = target * 10 + (size_t)(value.p[i] - '0');
 		if (i == value.len && target)
 			return target;
@@ -217,15 +219,6 @@ ex_large_expand(struct arena *a, struct cl_row_col *col)
 	return decompress(NULL, &v, v.data, value) ? NULL : corrupt(a);
 }
 
-static bool
-is_among(const uint32_t *ids, uint32_t n, uint32_t id)
-{
-	while (n-- > 0)
-		if (ids[n] == id)
-			return true;
-	return false;
-}
-
 static struct err *
 read_compressed(const struct ex_chunk_reader *r, struct str pk,
     const struct ex_large *v, struct buf *out, bool *whole)
@@ -269,7 +262,7 @@ ex_large_filled_size(struct str row, const uint32_t *ids, uint32_t n)
 	size_t size = row.len;
 
 	while (cl_row_next(&it, &col))
-		if (ex_large_pointer(&col, &v) && is_among(ids, n, col.id))
+		if (ex_large_pointer(&col, &v) && cl_ids_have(ids, n, col.id))
 			size += v.size;
 	return size;
 }
@@ -312,7 +305,7 @@ ex_large_fill(struct arena *a, const struct ex_chunk_reader *r, struct str pk,
 	while (whole && cl_row_next(&it, &col)) {
 		if (!ex_large_pointer(&col, &v)) {
 			cl_row_col(&b, col.id, col.tag, col.v);
-		} else if (!is_among(ids, n, col.id)) {
+		} else if (!cl_ids_have(ids, n, col.id)) {
 			cl_row_col(&b, col.id, CL_TAG_NONE, STR_NONE);
 		} else {
 			buf_varint(&b, col.id);

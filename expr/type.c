@@ -456,6 +456,12 @@ ex_row_dec_bytes(struct arena *a, struct str bytes, struct val *v)
 	return true;
 }
 
+bool
+ex_row_dec_utf8(struct arena *a, struct str bytes, struct val *v)
+{
+	return str_utf8(bytes, NULL) && ex_row_dec_bytes(a, bytes, v);
+}
+
 void
 ex_send_bytes(struct buf *b, struct val v)
 {
@@ -494,4 +500,26 @@ void
 ex_send_be64(struct buf *b, struct val v)
 {
 	buf_be64(b, (uint64_t)v.u.i);
+}
+
+void
+ex_send_be32(struct buf *b, struct val v)
+{
+	buf_be32(b, (uint32_t)v.u.i);
+}
+
+void
+ex_row_enc_int(struct buf *b, struct val v)
+{
+	buf_varint(b, ex_zigzag(v.u.i));
+}
+
+bool
+ex_row_dec_int8(struct arena *a, struct str bytes, struct val *v)
+{
+	struct val n = val_int(EX_INT8, 0);
+	bool ok = ex_type_def_int8.row_dec(a, bytes, &n);
+
+	v->u.i = n.u.i;
+	return ok;
 }

@@ -43,6 +43,8 @@ bool ex_key_dec_bytes(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v);
 void ex_row_enc_bytes(struct buf *b, struct val v);
 bool ex_row_dec_bytes(struct arena *a, struct str bytes, struct val *v);
+/* As ex_row_dec_bytes, but refuses bytes that are not UTF-8. */
+bool ex_row_dec_utf8(struct arena *a, struct str bytes, struct val *v);
 void ex_send_bytes(struct buf *b, struct val v);
 void ex_out_bytes(struct buf *b, const struct ex_env *env, struct val v);
 
@@ -53,5 +55,9 @@ void ex_key_enc_int(
 bool ex_key_dec_int(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v);
 void ex_send_be64(struct buf *b, struct val v);
+void ex_send_be32(struct buf *b, struct val v);
+void ex_row_enc_int(struct buf *b, struct val v);
+/* Reads the row form of bigint into a value of another type. */
+bool ex_row_dec_int8(struct arena *a, struct str bytes, struct val *v);
 
 #endif

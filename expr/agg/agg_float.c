@@ -48,7 +48,7 @@ AGG_ENCODE(sum_encode)
 	UNUSED(c);
 	buf_u8(b, s->any);
 	if (s->any)
-		put_double(b, s->sum);
+		buf_double(b, s->sum);
 	return NULL;
 }
 
@@ -58,7 +58,7 @@ AGG_COMBINE(sum_combine)
 
 	if (!cur_u8(in))
 		return NULL;
-	v = val_double(c->type, get_double(in));
+	v = val_double(c->type, cur_double(in));
 	return sum_add(c, state, &v);
 }
 
@@ -122,11 +122,11 @@ AGG_ENCODE(moments_encode)
 
 	buf_varint(b, (uint64_t)s->count);
 	for (uint32_t i = 0; i < c->agg->n_args; i++) {
-		put_double(b, s->sum[i]);
-		put_double(b, s->squares[i]);
+		buf_double(b, s->sum[i]);
+		buf_double(b, s->squares[i]);
 	}
 	if (c->agg->n_args == 2)
-		put_double(b, s->products);
+		buf_double(b, s->products);
 	return NULL;
 }
 
@@ -156,11 +156,11 @@ AGG_COMBINE(moments_combine)
 	struct moments t = {.count = ex_agg_read_count(in, s->count)};
 
 	for (uint32_t i = 0; i < c->agg->n_args; i++) {
-		t.sum[i] = get_double(in);
-		t.squares[i] = get_double(in);
+		t.sum[i] = cur_double(in);
+		t.squares[i] = cur_double(in);
 	}
 	if (c->agg->n_args == 2)
-		t.products = get_double(in);
+		t.products = cur_double(in);
 	if (t.count == 0)
 		return NULL;
 	if (s->count > 0)

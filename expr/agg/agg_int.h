@@ -56,25 +56,6 @@ enum ex_statistic {
 	EX_STDDEV_SAMP
 };
 
-static inline void
-put_double(struct buf *b, double d)
-{
-	uint64_t bits;
-
-	memcpy(&bits, &d, sizeof bits);
-	buf_le64(b, bits);
-}
-
-static inline double
-get_double(struct cur *in)
-{
-	uint64_t bits = cur_le64(in);
-	double d;
-
-	memcpy(&d, &bits, sizeof d);
-	return d;
-}
-
 /* Copies the bytes of *v, if it has any, into a buffer that a state reuses. */
 static inline void
 keep_bytes(const struct ex_agg_ctx *c, struct val *v, void **bytes, size_t *cap)

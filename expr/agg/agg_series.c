@@ -172,10 +172,10 @@ AGG_ENCODE(runs_encode)
 
 		buf_lenstr(b, r->series);
 		buf_be64(b, (uint64_t)r->first.time);
-		put_double(b, r->first.value);
+		buf_double(b, r->first.value);
 		buf_be64(b, (uint64_t)r->last.time);
-		put_double(b, r->last.value);
-		put_double(b, r->lost);
+		buf_double(b, r->last.value);
+		buf_double(b, r->lost);
 	}
 	return NULL;
 }
@@ -186,10 +186,10 @@ AGG_COMBINE(runs_combine)
 		struct run r = {.series = cur_lenstr(in)};
 
 		r.first.time = (int64_t)cur_be64(in);
-		r.first.value = get_double(in);
+		r.first.value = cur_double(in);
 		r.last.time = (int64_t)cur_be64(in);
-		r.last.value = get_double(in);
-		r.lost = get_double(in);
+		r.last.value = cur_double(in);
+		r.lost = cur_double(in);
 		in->bad |= r.first.time > r.last.time;
 		if (!in->bad)
 			append_run(c, state, r);

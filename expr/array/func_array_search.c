@@ -70,12 +70,6 @@ BODY(array_smaller)
 /* Up to this many lookups, scanning is cheaper than sorting. */
 #define SCANS_MAX 8
 
-static int
-by_value(const void *x, const void *y)
-{
-	return ex_item_cmp(*(const struct val *)x, *(const struct val *)y);
-}
-
 static bool
 scan_for(struct ex_array r, struct val v)
 {
@@ -102,12 +96,12 @@ contains(const struct ex_ctx *ctx, struct val haystack, struct val needles,
 	if (r.n > SCANS_MAX && in.n > SCANS_MAX) {
 		TRY(ex_room(ctx, in.n * sizeof *sorted / 8));
 		sorted = ex_array_values(ctx->arena, haystack, &n);
-		guard_sort(sorted, n, sizeof *sorted, by_value);
+		guard_sort(sorted, n, sizeof *sorted, ex_item_order);
 	}
 	ex_set_bool(out, all);
 	while (out->u.b == all && ex_array_next(&r, &v))
 		out->u.b = !v.null && (sorted ? bsearch(&v, sorted, n, sizeof v,
-						    by_value) != NULL
+						    ex_item_order) != NULL
 					      : scan_for(in, v));
 	return NULL;
 }

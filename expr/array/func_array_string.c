@@ -96,7 +96,7 @@ BODY(array_to_string)
 		if (!first)
 			buf_str(&b, args[1].u.s);
 		first = false;
-		ex_out(&b, ctx->env ? ctx->env : &ex_env_default, v);
+		ex_out(&b, ex_env_of(ctx), v);
 		TRY(ex_room(ctx, b.len));
 	}
 	ex_set_str(out, buf_view(&b));

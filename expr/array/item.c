@@ -1,5 +1,6 @@
 #include "expr/array/item.h"
 
+#include "base/ascii.h"
 #include "base/guard.h"
 #include "expr/func_int.h"
 #include "expr/scalar/lsn.h"
@@ -164,9 +165,8 @@ ex_item_needs_quotes(struct str text, const char brackets[2])
 	for (size_t i = 0; i < text.len; i++) {
 		char c = text.p[i];
 
-		if (c == ',' || c == '"' || c == '\\' || c == ' ' ||
-		    (c >= '\t' && c <= '\r') || c == brackets[0] ||
-		    c == brackets[1])
+		if (c == ',' || c == '"' || c == '\\' || ascii_is_space(c) ||
+		    c == brackets[0] || c == brackets[1])
 			return true;
 	}
 	return text.len == 0;
@@ -213,6 +213,12 @@ ex_item_cmp(struct val x, struct val y)
 	if (x.null || y.null)
 		return x.null - y.null;
 	return t->cmp ? t->cmp(x, y) : str_cmp(plain_bytes(x), plain_bytes(y));
+}
+
+int
+ex_item_order(const void *x, const void *y)
+{
+	return ex_item_cmp(*(const struct val *)x, *(const struct val *)y);
 }
 
 void

@@ -39,6 +39,8 @@ void ex_item_quote(struct buf *b, size_t at, bool doubled);
 /* A total order on values of one type, with NULL last. A type that has no SQL
  * order is ordered by its bytes. */
 int ex_item_cmp(struct val x, struct val y);
+/* ex_item_cmp as a comparator for sorting an array of values. */
+int ex_item_order(const void *x, const void *y);
 /* The ascending key that sorts as ex_item_cmp does, and its reader. */
 void ex_item_key_put(struct buf *b, struct val v);
 bool ex_item_key_get(

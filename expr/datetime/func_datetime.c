@@ -1,5 +1,6 @@
 /* Arithmetic, casts, constructors and zones of dates and times.  Infinite dates
  * and timestamps stay what they are under arithmetic. */
+#include "base/ascii.h"
 #include "expr/datetime/datetime_int.h"
 #include "expr/datetime/datetime_text.h"
 #include "expr/datetime/infinity.h"
@@ -10,7 +11,7 @@
 struct dt_zone
 ex_zone(const struct ex_ctx *ctx)
 {
-	return dt_zone_env(ctx->env ? ctx->env : &ex_env_default);
+	return dt_zone_env(ex_env_of(ctx));
 }
 
 static struct err *
@@ -460,7 +461,7 @@ ex_zone_of(const struct ex_ctx *ctx, struct val v, struct dt_zone *z)
 		return dt_zone_find(ctx->arena, v.u.s, z);
 	if (iv.months || iv.days) {
 		buf_init(&b, ctx->arena);
-		ex_out(&b, ctx->env ? ctx->env : &ex_env_default, v);
+		ex_out(&b, ex_env_of(ctx), v);
 		return ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "interval time zone \"%s\" must %s", buf_cstr(&b),
 		    dt_infinite(iv) ? "be finite"
@@ -676,7 +677,7 @@ BODY(tstz_age)
 static int64_t
 today(const struct ex_ctx *ctx)
 {
-	const struct ex_env *env = ctx->env ? ctx->env : &ex_env_default;
+	const struct ex_env *env = ex_env_of(ctx);
 	struct dt_zone z = ex_zone(ctx);
 	int64_t in_day;
 
@@ -778,7 +779,7 @@ zone_argument(struct arena *a, struct str name, struct dt_zone *z)
 	enum dt_fail f = dt_offset(name, &east);
 
 	*z = dt_zone_fixed(east);
-	if (name.len && name.p[0] >= '0' && name.p[0] <= '9')
+	if (name.len && ascii_is_digit(name.p[0]))
 		return err_hint(
 		    ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 			"invalid input syntax for type %s: \"%.*s\"",
@@ -893,7 +894,7 @@ local_now(const struct ex_ctx *ctx)
 {
 	struct dt_zone z = ex_zone(ctx);
 
-	return dt_to_local(&z, (ctx->env ? ctx->env : &ex_env_default)->now_us);
+	return dt_to_local(&z, ex_env_of(ctx)->now_us);
 }
 
 BODY(localtimestamp)
@@ -915,7 +916,7 @@ BODY(current_timestamp)
 {
 	UNUSED(args);
 	UNUSED(n);
-	ex_set_int(out, (ctx->env ? ctx->env : &ex_env_default)->now_us);
+	ex_set_int(out, ex_env_of(ctx)->now_us);
 	return NULL;
 }
 

@@ -69,18 +69,6 @@ date_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 	return NULL;
 }
 
-static void
-date_send(struct buf *b, struct val v)
-{
-	buf_be32(b, (uint32_t)v.u.i);
-}
-
-static void
-date_row_enc(struct buf *b, struct val v)
-{
-	buf_varint(b, ex_zigzag(v.u.i));
-}
-
 static bool
 date_row_dec(struct arena *a, struct str bytes, struct val *v)
 {
@@ -109,11 +97,11 @@ const struct ex_type ex_type_def_date = {
     .in = date_in,
     .out = date_out,
     .recv = date_recv,
-    .send = date_send,
+    .send = ex_send_be32,
     .cmp = ex_cmp_int,
     .key_enc = ex_key_enc_int,
     .key_dec = date_key_dec,
     .key_exact = true,
-    .row_enc = date_row_enc,
+    .row_enc = ex_row_enc_int,
     .row_dec = date_row_dec,
 };

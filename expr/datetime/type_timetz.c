@@ -237,7 +237,7 @@ BODY(on_date)
 static int64_t
 now_of(const struct ex_ctx *ctx)
 {
-	return (ctx->env ? ctx->env : &ex_env_default)->now_us;
+	return ex_env_of(ctx)->now_us;
 }
 
 BODY(of_timestamptz)

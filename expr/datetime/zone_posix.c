@@ -8,15 +8,6 @@
 #define HOURS_MAX   167
 
 static bool
-take(struct str *s, char c)
-{
-	if (!s->len || s->p[0] != c)
-		return false;
-	*s = str_skip(*s, 1);
-	return true;
-}
-
-static bool
 take_number(struct str *s, int min, int max, int *out)
 {
 	size_t n = 0;
@@ -35,15 +26,16 @@ take_number(struct str *s, int min, int max, int *out)
 static bool
 take_clock(struct str *s, int32_t *seconds)
 {
-	bool negative = take(s, '-');
+	bool negative = str_take_char(s, '-');
 	int hour, min = 0, sec = 0;
 
 	if (!negative)
-		(void)take(s, '+');
+		(void)str_take_char(s, '+');
 	if (!take_number(s, 0, HOURS_MAX, &hour))
 		return false;
-	if (take(s, ':') && (!take_number(s, 0, 59, &min) ||
-				(take(s, ':') && !take_number(s, 0, 60, &sec))))
+	if (str_take_char(s, ':') &&
+	    (!take_number(s, 0, 59, &min) ||
+		(str_take_char(s, ':') && !take_number(s, 0, 60, &sec))))
 		return false;
 	*seconds = (hour * 3600 + min * 60 + sec) * (negative ? -1 : 1);
 	return true;
@@ -53,7 +45,7 @@ take_clock(struct str *s, int32_t *seconds)
 static bool
 take_abbrev(struct str *s, char *out)
 {
-	bool quoted = take(s, '<');
+	bool quoted = str_take_char(s, '<');
 	const char *ends = quoted ? ">" : "0123456789,+-";
 	size_t n = 0;
 
@@ -65,7 +57,7 @@ take_abbrev(struct str *s, char *out)
 		out[i] = s->p[i];
 	out[n] = '\0';
 	*s = str_skip(*s, n);
-	return !quoted || take(s, '>');
+	return !quoted || str_take_char(s, '>');
 }
 
 static bool
@@ -73,22 +65,22 @@ take_change(struct str *s, struct dt_change *c)
 {
 	bool ok;
 
-	if (!take(s, ','))
+	if (!str_take_char(s, ','))
 		return false;
-	if (take(s, 'J')) {
+	if (str_take_char(s, 'J')) {
 		c->kind = DT_CHANGE_JULIAN;
 		ok = take_number(s, 1, 365, &c->day);
-	} else if (take(s, 'M')) {
+	} else if (str_take_char(s, 'M')) {
 		c->kind = DT_CHANGE_WEEKDAY;
-		ok = take_number(s, 1, 12, &c->month) && take(s, '.') &&
-		     take_number(s, 1, 5, &c->week) && take(s, '.') &&
-		     take_number(s, 0, 6, &c->day);
+		ok = take_number(s, 1, 12, &c->month) &&
+		     str_take_char(s, '.') && take_number(s, 1, 5, &c->week) &&
+		     str_take_char(s, '.') && take_number(s, 0, 6, &c->day);
 	} else {
 		c->kind = DT_CHANGE_YEARDAY;
 		ok = take_number(s, 0, 365, &c->day);
 	}
 	c->time = 2 * 3600;
-	return ok && (!take(s, '/') || take_clock(s, &c->time));
+	return ok && (!str_take_char(s, '/') || take_clock(s, &c->time));
 }
 
 bool

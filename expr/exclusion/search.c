@@ -149,8 +149,7 @@ failed_test(struct str own, struct str other)
 static void
 seek_to(struct ex_conflict_search *s, struct str start)
 {
-	s->from.len = 0;
-	buf_str(&s->from, s->bucket);
+	buf_set(&s->from, s->bucket);
 	cl_key_bytes(&s->from, CL_TAG_NONE, CL_KEY_ASC, start);
 	s->from.len -= BYTES_TERMINATOR;
 }
@@ -271,8 +270,7 @@ ex_conflict_skip(struct ex_conflict_search *s, struct str key)
 	if (!s->from.len || str_cmp(buf_view(&s->from), key) > 0 ||
 	    !str_has_prefix(key, s->bucket))
 		return;
-	s->from.len = 0;
-	buf_str(&s->from, key);
+	buf_set(&s->from, key);
 	buf_u8(&s->from, 0);
 }
 

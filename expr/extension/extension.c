@@ -205,8 +205,8 @@ EX_BODY(ex_io_output)
 
 	UNUSED(n);
 	buf_init(&b, ctx->arena);
-	TRY(ex_output(&b, ctx->arena, ctx->env ? ctx->env : &ex_env_default,
-	    args[0], out->type == EX_BYTEA));
+	TRY(ex_output(
+	    &b, ctx->arena, ex_env_of(ctx), args[0], out->type == EX_BYTEA));
 	ex_set_str(out, buf_view(&b));
 	return NULL;
 }

@@ -2,6 +2,7 @@
 #ifndef EXPR_FTS_FTS_INT_H
 #define EXPR_FTS_FTS_INT_H
 
+#include "base/ascii.h"
 #include "base/guard.h"
 #include "expr/fts/config.h"
 #include "expr/fts/definition.h"
@@ -16,33 +17,15 @@
 /* Characters are classified as in the C locale, where all that are not ASCII
  * are letters. For C.UTF-8, see ex_ts_utf8_byte. */
 static inline bool
-ts_is_space(int c)
-{
-	return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
-static inline bool
-ts_is_digit(int c)
-{
-	return c >= '0' && c <= '9';
-}
-
-static inline bool
-ts_is_ascii_letter(int c)
-{
-	return (c | 32) >= 'a' && (c | 32) <= 'z';
-}
-
-static inline bool
 ts_is_letter(int c)
 {
-	return ts_is_ascii_letter(c) || c >= 128;
+	return ascii_is_letter(c) || c >= 128;
 }
 
 static inline bool
 ts_is_alnum(int c)
 {
-	return ts_is_letter(c) || ts_is_digit(c);
+	return ts_is_letter(c) || ascii_is_digit(c);
 }
 
 /* The byte at an offset; 0 past the end. */

@@ -102,14 +102,6 @@ make_cache(void)
 	ASSERT(pthread_setspecific(cache_key, cache) == 0);
 }
 
-static uint32_t
-hash_more(uint32_t h, struct str s)
-{
-	for (size_t i = 0; i < s.len; i++)
-		h = (h ^ (uint8_t)s.p[i]) * 16777619u;
-	return h;
-}
-
 static struct str
 run_stemmer(size_t language, struct str word)
 {
@@ -132,7 +124,7 @@ struct str
 ex_stem(const struct ex_language *l, struct str word, bool *stop)
 {
 	size_t language = (size_t)(l - languages);
-	uint32_t h = hash_more((uint32_t)language, word) * 2654435761u;
+	uint32_t h = str_fnv((uint32_t)language, word) * 2654435761u;
 	struct recent *r;
 	struct str stem;
 	bool is_stop;
@@ -176,10 +168,10 @@ ex_stem_version(void)
 	if (version[0])
 		return version;
 	for (const char **name = sb_stemmer_list(); *name; name++)
-		h = hash_more(h, str_c(*name));
+		h = str_fnv(h, str_c(*name));
 	for (size_t i = 0; i < EX_LANGUAGES; i++)
 		for (size_t j = 0; j < sizeof probes / sizeof *probes; j++)
-			h = hash_more(
+			h = str_fnv(
 			    h, ex_stem(&languages[i], str_c(probes[j]), NULL));
 	(void)snprintf(version, sizeof version, "snowball-%08x", (unsigned)h);
 	return version;

@@ -94,7 +94,7 @@ take_item(struct arena *a, struct str *s, const char *quotes, int end,
 	int quote, c;
 	struct buf b;
 
-	while (ts_is_space(ts_byte(*s, 0))) {
+	while (ascii_is_space(ts_byte(*s, 0))) {
 		guard_poll();
 		*s = str_skip(*s, 1);
 	}
@@ -104,7 +104,7 @@ take_item(struct arena *a, struct str *s, const char *quotes, int end,
 	buf_init(&b, a);
 	for (; (c = ts_byte(*s, at)) != 0; at++) {
 		guard_poll();
-		if (!quote && at && (c == end || ts_is_space(c)))
+		if (!quote && at && (c == end || ascii_is_space(c)))
 			break;
 		if (ts_byte(*s, at + 1) == c &&
 		    (c == quote || (c == '\\' && quote == '\'')))
@@ -141,7 +141,8 @@ read_options(struct arena *a, struct str text, struct options *o)
 	*o = (struct options){
 	    35, 15, 3, 0, false, STR("<b>"), STR("</b>"), STR(" ... ")};
 	for (;;) {
-		while (ts_is_space(ts_byte(rest, 0)) || ts_byte(rest, 0) == ',')
+		while (
+		    ascii_is_space(ts_byte(rest, 0)) || ts_byte(rest, 0) == ',')
 			rest = str_skip(rest, 1);
 		if (!rest.len)
 			return check_options(a, o);

@@ -2,6 +2,7 @@
  * absent. Inside one, each subtree yields the positions at which it matches. */
 
 #include "base/guard.h"
+#include "base/order.h"
 #include "expr/fts/fts_int.h"
 
 void
@@ -148,14 +149,6 @@ ex_ts_range(
 	return to;
 }
 
-static int
-number_order(const void *x, const void *y)
-{
-	uint32_t a = *(const uint32_t *)x, b = *(const uint32_t *)y;
-
-	return (a > b) - (a < b);
-}
-
 static void
 find_in_vector(
     struct ts_matcher *m, uint32_t node, bool positions, struct ts_hits *out)
@@ -185,7 +178,7 @@ find_in_vector(
 		}
 	}
 	if (n && to - from > 1)
-		guard_sort(at, n, sizeof *at, number_order);
+		guard_sort(at, n, sizeof *at, order_u32);
 	for (uint32_t i = 0; i < n; i++)
 		if (!out->n || at[i] != at[out->n - 1])
 			at[out->n++] = at[i];
@@ -229,17 +222,7 @@ ex_ts_occurs(struct arena *a, struct ts_occurrences *o, uint32_t index,
 uint32_t
 ex_ts_count_below(const uint32_t *keys, uint32_t n, uint32_t key)
 {
-	uint32_t low = 0, high = n;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (keys[middle] < key)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return order_rank(&key, keys, n, sizeof *keys, order_u32);
 }
 
 static void

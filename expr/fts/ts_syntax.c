@@ -24,7 +24,7 @@ at_space(const struct input *in)
 {
 	int c = peek(in);
 
-	return ts_is_space(
+	return ascii_is_space(
 	    c >= 128 && in->utf8 ? ex_ts_utf8_byte(in->text, in->at) : c);
 }
 
@@ -97,7 +97,7 @@ read_number(struct input *in, uint32_t most)
 {
 	uint32_t v = 0;
 
-	for (; ts_is_digit(peek(in)); in->at++) {
+	for (; ascii_is_digit(peek(in)); in->at++) {
 		guard_poll();
 		if ((v = v * 10 + (uint32_t)(peek(in) - '0')) > most)
 			v = most;
@@ -129,14 +129,15 @@ put_quoted(struct buf *b, struct str word)
 static struct err *
 read_position(struct input *in, uint32_t *out)
 {
-	if (!ts_is_digit(peek(in)))
+	if (!ascii_is_digit(peek(in)))
 		return syntax_error(in);
 	if (!(*out = read_number(in, TS_POSITION_MAX)))
 		return malformed(in, "wrong position info");
-	for (int c; (c = peek(in)) && c != ',' && !ts_is_space(c); in->at++) {
+	for (int c; (c = peek(in)) && c != ',' && !ascii_is_space(c);
+	     in->at++) {
 		int weight = c == '*' ? 3 : weight_of(c);
 
-		if (ts_is_digit(c))
+		if (ascii_is_digit(c))
 			continue;
 		if (weight < 0 || TS_WEIGHT(*out))
 			return syntax_error(in);
@@ -331,7 +332,7 @@ read_operator(struct input *in, struct ts_node *op)
 		return NULL;
 	if (!take(in, '<'))
 		return syntax_error(in);
-	if (ts_is_digit(peek(in)))
+	if (ascii_is_digit(peek(in)))
 		op->distance = read_number(in, TS_DISTANCE_MAX + 1);
 	else if (!take(in, '-'))
 		return syntax_error(in);
@@ -388,7 +389,7 @@ take_or(struct input *in)
 	if (!next || !str_ieq(str_of(in->text.p + in->at, 2), STR("or")) ||
 	    ts_is_alnum(next) || next == '-' || next == '_')
 		return false;
-	while (ts_is_space(ts_byte(in->text, ++at)))
+	while (ascii_is_space(ts_byte(in->text, ++at)))
 		;
 	if (at >= in->text.len)
 		return false;

@@ -64,7 +64,7 @@ token(enum ts_token_type type, size_t end)
 static bool
 is_label_char(int c)
 {
-	return ts_is_ascii_letter(c) || ts_is_digit(c);
+	return ascii_is_letter(c) || ascii_is_digit(c);
 }
 
 static bool
@@ -88,7 +88,7 @@ is_url_char(int c)
 static bool
 starts_xml_name(int c)
 {
-	return ts_is_ascii_letter(c) || c == ':' || c == '_';
+	return ascii_is_letter(c) || c == ':' || c == '_';
 }
 
 static bool
@@ -132,7 +132,7 @@ scan_host(struct ts_parser *p, size_t from)
 		guard_poll();
 		end = skip(p, at + 1, is_label_char);
 		if (byte(p, at) == '.' && end - at > 2 &&
-		    skip(p, at + 1, ts_is_ascii_letter) == end)
+		    skip(p, at + 1, ascii_is_letter) == end)
 			host = end;
 		at = end;
 	}
@@ -141,8 +141,8 @@ scan_host(struct ts_parser *p, size_t from)
 		return token(TS_EMAIL, end);
 	if (!host)
 		return token(TS_END, 0);
-	if (byte(p, host) == ':' && ts_is_digit(byte(p, host + 1)))
-		host = skip(p, host + 1, ts_is_digit);
+	if (byte(p, host) == ':' && ascii_is_digit(byte(p, host + 1)))
+		host = skip(p, host + 1, ascii_is_digit);
 	if (p->nesting || byte(p, host) != '/' ||
 	    !is_url_char(byte(p, host + 1)))
 		return token(TS_HOST, host);
@@ -156,7 +156,7 @@ static bool
 ends_parent(const struct ts_parser *p, size_t at)
 {
 	return at == p->text.len || byte(p, at) == '/' ||
-	       ts_is_space(byte(p, at));
+	       ascii_is_space(byte(p, at));
 }
 
 /* From a "/" or "." that continues a path. */
@@ -216,13 +216,13 @@ scan_exponent(const struct ts_parser *p, size_t at)
 	if ((byte(p, at++) | 32) != 'e')
 		return 0;
 	at += byte(p, at) == '+' || byte(p, at) == '-';
-	return ts_is_digit(byte(p, at)) ? skip(p, at, ts_is_digit) : 0;
+	return ascii_is_digit(byte(p, at)) ? skip(p, at, ascii_is_digit) : 0;
 }
 
 static bool
 at_fraction(const struct ts_parser *p, size_t at)
 {
-	return byte(p, at) == '.' && ts_is_digit(byte(p, at + 1));
+	return byte(p, at) == '.' && ascii_is_digit(byte(p, at + 1));
 }
 
 /* From the end of an integer: a fraction, an exponent or a version. */
@@ -233,7 +233,7 @@ scan_number_tail(const struct ts_parser *p, size_t at)
 	size_t end;
 
 	for (; at_fraction(p, at); dots++)
-		at = skip(p, at + 1, ts_is_digit);
+		at = skip(p, at + 1, ascii_is_digit);
 	if (dots > 1)
 		return token(TS_VERSION, at);
 	if ((end = scan_exponent(p, at)) != 0)
@@ -244,7 +244,7 @@ scan_number_tail(const struct ts_parser *p, size_t at)
 static struct found
 scan_signed(const struct ts_parser *p, size_t at)
 {
-	size_t end = skip(p, at + 1, ts_is_digit);
+	size_t end = skip(p, at + 1, ascii_is_digit);
 	struct found f = scan_number_tail(p, end);
 
 	if (end == at + 1)
@@ -267,12 +267,12 @@ scan_run(const struct ts_parser *p, size_t at, unsigned *classes)
 		int c = byte(p, at);
 
 		guard_poll();
-		if (ts_is_ascii_letter(c))
+		if (ascii_is_letter(c))
 			*classes |= ASCII_LETTERS;
 		else if (c >= 128 || (c == AS_OTHER && at > from &&
 					 class_at(p->text, at) == EX_UTF8_MARK))
 			*classes |= OTHER_LETTERS;
-		else if (ts_is_digit(c))
+		else if (ascii_is_digit(c))
 			*classes |= DIGITS;
 		else
 			return at;
@@ -314,7 +314,7 @@ scan_word(struct ts_parser *p, size_t from)
 {
 	unsigned classes = 0;
 	size_t end = scan_run(p, from, &classes), longer;
-	size_t digits = skip(p, from, ts_is_digit);
+	size_t digits = skip(p, from, ascii_is_digit);
 	int next = byte(p, end);
 	bool is_plain_word = classes & OTHER_LETTERS && !(classes & DIGITS);
 	struct found f;
@@ -367,7 +367,7 @@ scan_entity(struct ts_parser *p, size_t at)
 	if (byte(p, from) == '#' && (byte(p, from + 1) | 32) == 'x')
 		end = skip(p, from += 2, is_hex_digit);
 	else if (byte(p, from) == '#')
-		end = skip(p, ++from, ts_is_digit);
+		end = skip(p, ++from, ascii_is_digit);
 	else if (starts_xml_name(byte(p, from)))
 		end = skip(p, from, is_xml_name_char);
 	return end > from && byte(p, end) == ';' ? end + 1 : 0;
@@ -387,7 +387,7 @@ scan_attributes(struct ts_parser *p, size_t at)
 			quote = c;
 		else if (c == '>')
 			return at + 1;
-		else if (!is_label_char(c) && !ts_is_space(c) &&
+		else if (!is_label_char(c) && !ascii_is_space(c) &&
 			 !strchr("=-_#/:.&?%~", c))
 			break;
 	}
@@ -418,12 +418,12 @@ scan_tag(struct ts_parser *p, size_t from)
 	if ((first == '!' && (second | 32) == 'd') ||
 	    (first == '?' && second == 'x'))
 		return scan_attributes(p, from + 3);
-	if (closing ? !ts_is_ascii_letter(second) : !starts_xml_name(first))
+	if (closing ? !ascii_is_letter(second) : !starts_xml_name(first))
 		return 0;
 	at = skip(p, start, is_xml_name_char);
 	if (byte(p, at) == '/')
 		return byte(p, at + 1) == '>' ? at + 2 : 0;
-	if (byte(p, at) != '>' && !ts_is_space(byte(p, at)))
+	if (byte(p, at) != '>' && !ascii_is_space(byte(p, at)))
 		return 0;
 	name = str_of(p->text.p + start, at - start);
 	if (str_ieq(name, STR("script")) || str_ieq(name, STR("style")))

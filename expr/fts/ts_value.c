@@ -1,6 +1,7 @@
 #include "expr/fts/value.h"
 
 #include "base/guard.h"
+#include "base/order.h"
 
 #define FORMAT      1
 #define PREFIX_FLAG 16u
@@ -109,17 +110,8 @@ ex_ts_vector_valid(struct str bytes)
 uint32_t
 ex_ts_seek(const struct ts_vector *v, struct str word)
 {
-	uint32_t low = 0, high = v->n;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (str_cmp(v->lexemes[middle].word, word) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return order_rank(
+	    &word, v->lexemes, v->n, sizeof *v->lexemes, order_str);
 }
 
 size_t
@@ -188,10 +180,8 @@ struct ts_collected {
 static uint32_t
 hash_word(struct str s)
 {
-	uint32_t h = 2166136261u;
+	uint32_t h = str_fnv(STR_FNV_START, s);
 
-	for (size_t i = 0; i < s.len; i++)
-		h = (h ^ (uint8_t)s.p[i]) * 16777619u;
 	return h ^ h >> 15;
 }
 

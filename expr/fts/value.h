@@ -30,6 +30,7 @@
 /* ---- tsvector ---- */
 
 struct ts_lexeme {
+	/* order_str compares the first field. */
 	struct str word;
 	uint32_t n; /* positions */
 	const uint8_t *positions;

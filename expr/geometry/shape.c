@@ -1,5 +1,7 @@
 #include "expr/geometry/shape.h"
 
+#include "base/float_bits.h"
+
 #include <endian.h>
 
 #include "base/guard.h"
@@ -13,12 +15,9 @@ static double
 number_at(const char *p)
 {
 	uint64_t bits;
-	double d;
 
 	memcpy(&bits, p, sizeof bits);
-	bits = be64toh(bits);
-	memcpy(&d, &bits, sizeof d);
-	return d;
+	return double_of_bits(be64toh(bits));
 }
 
 struct ex_shape_view

@@ -1,5 +1,7 @@
 #include "expr/inverted/gist.h"
 
+#include "base/float_bits.h"
+
 #include <math.h>
 #include <xxhash.h>
 
@@ -161,11 +163,10 @@ key_of(struct arena *a, struct val v)
 static uint64_t
 of_double(double d)
 {
-	uint64_t bits;
+	uint64_t bits = double_bits(d);
 
 	if (isnan(d))
 		return UINT64_MAX;
-	memcpy(&bits, &d, sizeof bits);
 	return bits & ZERO ? ZERO - (bits & ~ZERO) : ZERO + bits;
 }
 

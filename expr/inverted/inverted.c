@@ -1,5 +1,7 @@
 #include "expr/inverted/inverted.h"
 
+#include "base/order.h"
+
 #include <stdlib.h>
 
 #include "base/guard.h"
@@ -25,23 +27,16 @@
 
 /* ---- postings ---- */
 
-static int
-by_key(const void *x, const void *y)
-{
-	return str_cmp(((const struct ex_posting *)x)->key,
-	    ((const struct ex_posting *)y)->key);
-}
-
 /* Shortening changes the order of long terms, and may make two equal. */
 static void
 sort_again(struct ex_postings *p)
 {
 	uint32_t n = p->n;
 
-	guard_sort(p->list, n, sizeof *p->list, by_key);
+	guard_sort(p->list, n, sizeof *p->list, order_str);
 	p->n = 0;
 	for (uint32_t i = 0; i < n; i++)
-		if (!i || by_key(&p->list[p->n - 1], &p->list[i]) != 0)
+		if (!i || order_str(&p->list[p->n - 1], &p->list[i]) != 0)
 			p->list[p->n++] = p->list[i];
 }
 
@@ -170,17 +165,10 @@ ex_postings_of(struct arena *a, const struct ex_index *x,
 static bool
 has_key_prefix(const struct ex_postings *row, struct str prefix)
 {
-	uint32_t low = 0, high = row->n;
+	uint32_t at = order_rank(
+	    &prefix, row->list, row->n, sizeof *row->list, order_str);
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (str_cmp(row->list[middle].key, prefix) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low < row->n && str_has_prefix(row->list[low].key, prefix);
+	return at < row->n && str_has_prefix(row->list[at].key, prefix);
 }
 
 void

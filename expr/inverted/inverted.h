@@ -12,6 +12,7 @@
 #define EX_POSTING_ALWAYS 0xfcu
 
 struct ex_posting {
+	/* order_str compares the first field. */
 	struct str key; /* as ex_term_key makes it */
 	/* Of the term and its column; 0 unless it is a search index. */
 	uint32_t count, length;

@@ -1,6 +1,7 @@
 #include "expr/inverted/term_set.h"
 
 #include "base/guard.h"
+#include "base/order.h"
 #include "expr/inverted/request.h"
 
 struct ex_term_set
@@ -21,22 +22,15 @@ ex_term_set_add(struct ex_term_set *s)
 	s->term.len = 0;
 }
 
-static int
-by_bytes(const void *x, const void *y)
-{
-	return str_cmp(((const struct ex_term *)x)->bytes,
-	    ((const struct ex_term *)y)->bytes);
-}
-
 struct ex_terms
 ex_term_set_distinct(const struct ex_term_set *s)
 {
 	struct ex_terms out = {.list = s->list};
 
 	if (s->n > 1)
-		guard_sort(s->list, s->n, sizeof *s->list, by_bytes);
+		guard_sort(s->list, s->n, sizeof *s->list, order_str);
 	for (uint32_t i = 0; i < s->n; i++)
-		if (!i || by_bytes(&out.list[out.n - 1], &s->list[i]) != 0)
+		if (!i || order_str(&out.list[out.n - 1], &s->list[i]) != 0)
 			out.list[out.n++] = s->list[i];
 	return out;
 }

@@ -5,6 +5,7 @@
 #include "base/buf.h"
 
 struct ex_term {
+	/* order_str compares the first field. */
 	struct str bytes; /* of any length; the index shortens long ones */
 	uint32_t count;   /* its occurrences in the value */
 };

@@ -1,5 +1,7 @@
 #include "expr/inverted/window.h"
 
+#include "base/float_bits.h"
+
 #include <math.h>
 
 #include "base/err.h"
@@ -10,22 +12,13 @@
 #define LINEAR_SCALE 0x1p24
 #define LINEAR_MAX   0x1p38
 
-static uint64_t
-bits_of(double d)
-{
-	uint64_t bits;
-
-	memcpy(&bits, &d, sizeof bits);
-	return bits;
-}
-
 uint64_t
 ex_window_coordinate(double d)
 {
 	double size = fabs(d);
-	uint64_t n = size < LINEAR_MAX
-			 ? (uint64_t)(size * LINEAR_SCALE)
-			 : ZERO / 2 + bits_of(size) - bits_of(LINEAR_MAX);
+	uint64_t n = size < LINEAR_MAX ? (uint64_t)(size * LINEAR_SCALE)
+				       : ZERO / 2 + double_bits(size) -
+					     double_bits(LINEAR_MAX);
 
 	return d < 0 ? ZERO - n : ZERO + n;
 }

@@ -175,8 +175,8 @@ field_value(const struct ex_ctx *ctx, const struct ex_field *f, struct str json,
 		return ex_json_container(ctx, f, json, v);
 	if (kind == JSON_STRING && f->type != EX_JSON && f->type != EX_JSONB)
 		TRY(ex_json_unquote(ctx->arena, json, &json));
-	return ex_in_field(ctx->arena, ctx->env ? ctx->env : &ex_env_default, f,
-	    EX_FORMER_ALL, json, v);
+	return ex_in_field(
+	    ctx->arena, ex_env_of(ctx), f, EX_FORMER_ALL, json, v);
 }
 
 /* The arguments of a call: (base, json, ...) or (json). */

@@ -60,12 +60,6 @@ path_send(struct buf *b, struct val v)
 	path_out(b, NULL, v);
 }
 
-static bool
-path_row_dec(struct arena *a, struct str bytes, struct val *v)
-{
-	return str_utf8(bytes, NULL) && ex_row_dec_bytes(a, bytes, v);
-}
-
 static const struct ex_type type = {
     .oid = EX_JSONPATH,
     .name = "jsonpath",
@@ -79,7 +73,7 @@ static const struct ex_type type = {
     .recv = path_recv,
     .send = path_send,
     .row_enc = ex_row_enc_bytes,
-    .row_dec = path_row_dec,
+    .row_dec = ex_row_dec_utf8,
 };
 
 struct err *

@@ -188,14 +188,11 @@ hex4(struct str s, uint32_t *out)
 	if (s.len < 4)
 		return false;
 	for (size_t i = 0; i < 4; i++) {
-		char c = ex_lower(s.p[i]);
-		uint32_t d = c >= '0' && c <= '9'   ? (uint32_t)(c - '0')
-			     : c >= 'a' && c <= 'f' ? (uint32_t)(c - 'a' + 10)
-						    : 16;
+		int digit = str_hex_digit(s.p[i]);
 
-		if (d > 15)
+		if (digit < 0)
 			return false;
-		*out = *out << 4 | d;
+		*out = *out << 4 | (uint32_t)digit;
 	}
 	return true;
 }

@@ -2,6 +2,7 @@
  * the standard: separators must match, and the text must fit the template. */
 #include <stdlib.h>
 
+#include "base/ascii.h"
 #include "expr/datetime/zone_abbrev.h"
 #include "expr/input.h"
 #include "expr/json/jsonpath.h"
@@ -66,7 +67,7 @@ eat(struct str *s, struct str prefix)
 static bool
 is_digit(struct str s, size_t i)
 {
-	return i < s.len && s.p[i] >= '0' && s.p[i] <= '9';
+	return i < s.len && ascii_is_digit(s.p[i]);
 }
 
 static struct err *

@@ -14,18 +14,12 @@ enum { DOCUMENT, PATH, OPTIONS, TYPMOD, DOMAIN };
 /* Bounds the recursion through defaults that have defaults of their own. */
 #define INNER_CALLS_MAX 8u
 
-static const struct ex_env *
-env_of(const struct ex_ctx *ctx)
-{
-	return ctx->env ? ctx->env : &ex_env_default;
-}
-
 /* ---- variables ---- */
 
 static struct err *
 item_of(const struct ex_ctx *ctx, struct val v, struct jp_item *out)
 {
-	struct ex_env env = *env_of(ctx);
+	struct ex_env env = *ex_env_of(ctx);
 	struct ex_ctx in_utc = *ctx;
 	struct str text;
 	struct buf b;
@@ -76,7 +70,7 @@ from_text(const struct ex_ctx *ctx, const struct ex_json_output *o,
     struct str text, struct val *out)
 {
 	const struct ex_field *f = &o->field;
-	struct ex_env env = *env_of(ctx);
+	struct ex_env env = *ex_env_of(ctx);
 
 	env.no_compat = true; /* an index may store what ON ERROR gives */
 	TRY(ex_in_field(ctx->arena, &env, f, EX_FORMER_ARRAYS, text, out));
@@ -130,13 +124,13 @@ from_scalar(const struct ex_ctx *ctx, const struct ex_json_output *o,
 	if (!m || o->domain)
 		return from_json(ctx, o, v.json, true, out);
 	TRY(ex_json_unquote(ctx->arena, v.json, &text));
-	TRY(ex_in(ctx->arena, env_of(ctx),
+	TRY(ex_in(ctx->arena, ex_env_of(ctx),
 	    !m->has_time  ? EX_DATE
 	    : m->has_date ? (m->has_zone ? EX_TIMESTAMPTZ : EX_TIMESTAMP)
 			  : (m->has_zone ? EX_TIMETZ : EX_TIME),
 	    -1, text, &moment));
 	buf_init(&b, ctx->arena);
-	ex_out(&b, env_of(ctx), moment);
+	ex_out(&b, ex_env_of(ctx), moment);
 	return from_text(ctx, o, buf_view(&b), out);
 }
 

@@ -1,6 +1,7 @@
 /* Recursion here is as deep as values nest, which their format bounds. */
 #include "expr/json/to_json.h"
 
+#include "base/ascii.h"
 #include "expr/array/array.h"
 #include "expr/extension/extension.h"
 #include "expr/func_int.h"
@@ -9,17 +10,11 @@
 #include "expr/record/record.h"
 #include "expr/user_type.h"
 
-static const struct ex_env *
-env_of(const struct ex_ctx *ctx)
-{
-	return ctx->env ? ctx->env : &ex_env_default;
-}
-
 /* ISO 8601 whatever DateStyle is, with the minutes of the zone's offset. */
 static void
 put_moment(const struct ex_ctx *ctx, struct buf *b, struct val v)
 {
-	struct ex_env env = *env_of(ctx);
+	struct ex_env env = *ex_env_of(ctx);
 	uint8_t *blank;
 	bool bc;
 
@@ -55,11 +50,11 @@ scalar_text(const struct ex_ctx *ctx, struct buf *b, struct val v)
 	case EX_FLOAT4:
 	case EX_FLOAT8:
 	case EX_NUMERIC:
-		ex_out(b, env_of(ctx), v);
+		ex_out(b, ex_env_of(ctx), v);
 		/* NaN and Infinity are strings. */
-		return b->p[b->len - 1] >= '0' && b->p[b->len - 1] <= '9';
+		return ascii_is_digit(b->p[b->len - 1]);
 	default:
-		ex_out(b, env_of(ctx), v);
+		ex_out(b, ex_env_of(ctx), v);
 		return false;
 	}
 }

@@ -100,8 +100,7 @@ jsonb_key_dec(
 static bool
 json_row_dec(struct arena *a, struct str bytes, struct val *v)
 {
-	return bytes.len && str_utf8(bytes, NULL) &&
-	       ex_row_dec_bytes(a, bytes, v);
+	return bytes.len && ex_row_dec_utf8(a, bytes, v);
 }
 
 /* Numbers as numeric writes them: no exponent, within its limits. */

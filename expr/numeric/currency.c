@@ -47,10 +47,7 @@ ex_currency_of(const char *locale)
 static bool
 skip(struct str *s, const char *symbol)
 {
-	if (!symbol || !str_has_prefix(*s, str_c(symbol)))
-		return false;
-	*s = str_skip(*s, strlen(symbol));
-	return true;
+	return symbol && str_take(s, str_c(symbol));
 }
 
 bool

@@ -20,10 +20,7 @@ static bool
 take(struct str *s, char c)
 {
 	skip_all(s, " \t\n\r");
-	if (!s->len || s->p[0] != c)
-		return false;
-	*s = str_skip(*s, 1);
-	return true;
+	return str_take_char(s, c);
 }
 
 static bool
@@ -142,16 +139,6 @@ money_row_enc(struct buf *b, struct val v)
 	ex_type_def_int8.row_enc(b, v);
 }
 
-static bool
-money_row_dec(struct arena *a, struct str bytes, struct val *v)
-{
-	struct val cents = val_int(EX_INT8, 0);
-	bool ok = ex_type_def_int8.row_dec(a, bytes, &cents);
-
-	v->u.i = cents.u.i;
-	return ok;
-}
-
 static const struct ex_type money_type = {
     .oid = EX_MONEY,
     .name = "money",
@@ -170,7 +157,7 @@ static const struct ex_type money_type = {
     .key_dec = ex_key_dec_int,
     .key_exact = true,
     .row_enc = money_row_enc,
-    .row_dec = money_row_dec,
+    .row_dec = ex_row_dec_int8,
 };
 
 /* ---- arithmetic ---- */

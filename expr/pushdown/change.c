@@ -13,14 +13,9 @@
 bool
 ex_change_put_expr(struct buf *b, const struct expr *e)
 {
-	struct buf tree;
-
 	if (e && !ex_can_travel(e))
 		return false;
-	buf_init(&tree, b->arena);
-	if (e)
-		ex_encode(&tree, e);
-	buf_lenstr(b, buf_view(&tree));
+	ex_encode_optional(b, e);
 	return true;
 }
 
@@ -141,12 +136,6 @@ ex_change_decode(struct arena *a, struct str bytes, struct ex_change **out)
 
 /* ---- evaluating ---- */
 
-static bool
-is_visible(const struct cl_column *c)
-{
-	return !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED));
-}
-
 /* Returns the values by position, with NULLs for invisible columns; NULL if the
  * row is malformed. */
 static struct val *
@@ -158,12 +147,12 @@ read_row(
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (is_visible(&t->columns[i]))
+		if (cl_column_is_visible(&t->columns[i]))
 			ids[n++] = t->columns[i].id;
 	if (ex_table_read(a, t, pk, row, ids, n, vals))
 		return NULL;
 	for (uint32_t i = t->n_columns; i-- > 0;)
-		vals[i] = is_visible(&t->columns[i])
+		vals[i] = cl_column_is_visible(&t->columns[i])
 			      ? vals[--n]
 			      : val_null(t->columns[i].type);
 	return vals;
@@ -199,7 +188,7 @@ meets_constraints(const struct ex_ctx *ctx, const struct ex_change *c,
     const struct cl_table *t)
 {
 	for (uint32_t i = 0; i < t->n_columns; i++)
-		if (ctx->row[i].null && is_visible(&t->columns[i]) &&
+		if (ctx->row[i].null && cl_column_is_visible(&t->columns[i]) &&
 		    t->columns[i].flags & CL_COL_NOT_NULL)
 			return false;
 	for (uint32_t i = 0; i < c->n_checks; i++) {

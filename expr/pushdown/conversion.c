@@ -41,23 +41,12 @@ malformed(struct arena *a)
 	    a, ERRCODE_PROTOCOL_VIOLATION, "malformed conversion of rows");
 }
 
-static uint32_t
-get_number(struct cur *c, uint64_t max)
-{
-	uint64_t n = cur_varint(c);
-
-	c->bad |= n > max;
-	return c->bad ? 0 : (uint32_t)n;
-}
-
 static struct err *
 get_expr(struct arena *a, struct cur *c, const struct expr **out)
 {
-	struct str tree = cur_lenstr(c);
-	struct expr *e = NULL;
+	struct expr *e;
 
-	if (tree.len)
-		TRY(ex_decode(a, tree, &e));
+	TRY(ex_decode_optional(a, c, &e));
 	*out = e;
 	return NULL;
 }
@@ -71,18 +60,18 @@ ex_conversion_decode(
 
 	if (cur_u8(&c) != FORMAT)
 		return malformed(a);
-	x->from = get_number(&c, UINT32_MAX);
-	x->to = get_number(&c, UINT32_MAX);
+	x->from = cur_at_most(&c, UINT32_MAX);
+	x->to = cur_at_most(&c, UINT32_MAX);
 	x->row_max = cur_varint(&c);
-	x->n_columns = get_number(&c, c.left);
+	x->n_columns = cur_at_most(&c, c.left);
 	x->columns = NEW_N(a, struct ex_new_column, x->n_columns + 1);
 	for (uint32_t i = 0; i < x->n_columns; i++) {
-		x->columns[i].id = get_number(&c, UINT32_MAX);
-		x->columns[i].type = get_number(&c, UINT32_MAX);
-		x->columns[i].generated = get_number(&c, 1);
+		x->columns[i].id = cur_at_most(&c, UINT32_MAX);
+		x->columns[i].type = cur_at_most(&c, UINT32_MAX);
+		x->columns[i].generated = cur_at_most(&c, 1);
 		TRY(get_expr(a, &c, &x->columns[i].e));
 	}
-	x->n_checks = get_number(&c, c.left);
+	x->n_checks = cur_at_most(&c, c.left);
 	x->checks = NEW_N(a, const struct expr *, x->n_checks + 1);
 	for (uint32_t i = 0; i < x->n_checks; i++) {
 		TRY(get_expr(a, &c, &x->checks[i]));

@@ -1,5 +1,6 @@
 #include "expr/pushdown/program.h"
 
+#include "base/order.h"
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
 #include "cluster/system_column.h"
@@ -109,17 +110,8 @@ ex_program_joined_columns(const struct ex_program *p)
 uint32_t
 ex_program_plain_from(const struct ex_program *p, struct str pk)
 {
-	uint32_t low = 0, high = p->n_plain;
-
-	while (low < high) {
-		uint32_t at = low + (high - low) / 2;
-
-		if (str_cmp(p->plain[at], pk) < 0)
-			low = at + 1;
-		else
-			high = at;
-	}
-	return low;
+	return order_rank(
+	    &pk, p->plain, p->n_plain, sizeof *p->plain, order_str);
 }
 
 bool
@@ -236,17 +228,6 @@ ex_program_can_travel(struct arena *a, const struct ex_program *p)
 /* ---- encoding ---- */
 
 static void
-put_expr(struct buf *b, const struct expr *e)
-{
-	struct buf tree;
-
-	buf_init(&tree, b->arena);
-	if (e)
-		ex_encode(&tree, e);
-	buf_lenstr(b, buf_view(&tree));
-}
-
-static void
 put_join(struct buf *b, const struct ex_program_join *j)
 {
 	buf_varint(b, j->table);
@@ -257,8 +238,8 @@ put_join(struct buf *b, const struct ex_program_join *j)
 		buf_varint(b, j->columns[i]);
 	buf_varint(b, j->n_prefix);
 	for (uint32_t i = 0; i < j->n_prefix; i++)
-		put_expr(b, j->prefix[i]);
-	put_expr(b, j->cond);
+		ex_encode_optional(b, j->prefix[i]);
+	ex_encode_optional(b, j->cond);
 	buf_u8(b, j->left);
 }
 
@@ -268,12 +249,12 @@ put_side(struct buf *b, const struct ex_program_side *s)
 	buf_varint(b, s->kind);
 	buf_varint(b, s->n_keys);
 	for (uint32_t i = 0; i < s->n_keys; i++)
-		put_expr(b, s->keys[i]);
+		ex_encode_optional(b, s->keys[i]);
 	buf_varint(b, s->n_columns);
 	for (uint32_t i = 0; i < s->n_columns; i++)
 		buf_varint(b, s->types[i]);
-	put_expr(b, s->cond);
-	put_expr(b, s->filter);
+	ex_encode_optional(b, s->cond);
+	ex_encode_optional(b, s->filter);
 	buf_varint(b, s->n_rows);
 	buf_lenstr(b, s->rows);
 }
@@ -288,7 +269,7 @@ ex_program_encode(struct buf *b, const struct ex_program *p)
 	buf_varint(b, p->limit);
 	buf_varint(b, p->n_keys);
 	for (uint32_t i = 0; i < p->n_keys; i++) {
-		put_expr(b, p->keys[i].e);
+		ex_encode_optional(b, p->keys[i].e);
 		buf_u8(b,
 		    (uint8_t)(p->keys[i].order.desc |
 			      p->keys[i].order.nulls_first << 1 |
@@ -300,8 +281,8 @@ ex_program_encode(struct buf *b, const struct ex_program *p)
 		buf_varint(b, p->aggs[i].type);
 		buf_varint(b, p->aggs[i].n_args);
 		for (uint32_t k = 0; k < p->aggs[i].n_args; k++)
-			put_expr(b, p->aggs[i].args[k]);
-		put_expr(b, p->aggs[i].filter);
+			ex_encode_optional(b, p->aggs[i].args[k]);
+		ex_encode_optional(b, p->aggs[i].filter);
 	}
 	put_join(b, &p->join);
 	if (!extended)
@@ -322,81 +303,63 @@ malformed(struct arena *a, const char *what)
 	return ERR(a, ERRCODE_PROTOCOL_VIOLATION, "malformed %s", what);
 }
 
-static uint32_t
-get_number(struct cur *c, uint32_t max)
-{
-	uint64_t n = cur_varint(c);
-
-	c->bad |= n > max;
-	return cur_ok(c) ? (uint32_t)n : 0;
-}
-
-static struct err *
-get_optional(struct arena *a, struct cur *c, struct expr **out)
-{
-	struct str tree = cur_lenstr(c);
-
-	*out = NULL;
-	return tree.len ? ex_decode(a, tree, out) : NULL;
-}
-
 static struct err *
 get_expr(struct arena *a, struct cur *c, struct expr **out)
 {
-	TRY(get_optional(a, c, out));
+	TRY(ex_decode_optional(a, c, out));
 	return *out ? NULL : malformed(a, "scan program");
 }
 
 static struct err *
 get_agg(struct arena *a, struct cur *c, struct ex_program_agg *out)
 {
-	uint32_t id = get_number(c, UINT32_MAX);
+	uint32_t id = cur_at_most(c, UINT32_MAX);
 
 	out->agg = ex_agg(id);
 	if (!out->agg && cur_ok(c))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "aggregate %u is not supported by this node", id);
-	out->type = get_number(c, UINT32_MAX);
-	out->n_args = get_number(c, EX_AGG_ARGS_MAX);
+	out->type = cur_at_most(c, UINT32_MAX);
+	out->n_args = cur_at_most(c, EX_AGG_ARGS_MAX);
 	for (uint32_t i = 0; i < out->n_args; i++)
 		TRY(get_expr(a, c, &out->args[i]));
-	return get_optional(a, c, &out->filter);
+	return ex_decode_optional(a, c, &out->filter);
 }
 
 static struct err *
 get_join(struct arena *a, struct cur *c, struct ex_program_join *j)
 {
-	j->table = get_number(c, UINT32_MAX);
+	j->table = cur_at_most(c, UINT32_MAX);
 	if (!j->table)
 		return NULL;
-	j->n_columns = get_number(c, EX_PROGRAM_LIST_MAX);
+	j->n_columns = cur_at_most(c, EX_PROGRAM_LIST_MAX);
 	j->columns = NEW_N(a, uint32_t, j->n_columns + 1);
 	for (uint32_t i = 0; i < j->n_columns; i++)
-		j->columns[i] = get_number(c, CL_COLUMN_LAST);
-	j->n_prefix = get_number(c, CL_KEY_COLUMNS_MAX);
+		j->columns[i] = cur_at_most(c, CL_COLUMN_LAST);
+	j->n_prefix = cur_at_most(c, CL_KEY_COLUMNS_MAX);
 	j->prefix = NEW_N(a, struct expr *, j->n_prefix + 1);
 	for (uint32_t i = 0; i < j->n_prefix; i++)
 		TRY(get_expr(a, c, &j->prefix[i]));
-	TRY(get_optional(a, c, &j->cond));
-	j->left = get_number(c, 1);
+	TRY(ex_decode_optional(a, c, &j->cond));
+	j->left = cur_at_most(c, 1);
 	return NULL;
 }
 
 static struct err *
 get_side(struct arena *a, struct cur *c, struct ex_program_side *s)
 {
-	s->kind = (enum ex_side_kind)get_number(c, EX_SIDE_ANTI);
-	s->n_keys = get_number(c, CL_KEY_COLUMNS_MAX);
+	s->kind = (enum ex_side_kind)cur_at_most(c, EX_SIDE_ANTI);
+	s->n_keys = cur_at_most(c, CL_KEY_COLUMNS_MAX);
 	s->keys = NEW_N(a, struct expr *, s->n_keys + 1);
 	for (uint32_t i = 0; i < s->n_keys; i++)
 		TRY(get_expr(a, c, &s->keys[i]));
-	s->n_columns = get_number(c, EX_PROGRAM_LIST_MAX);
+	s->n_columns = cur_at_most(c, EX_PROGRAM_LIST_MAX);
 	s->types = NEW_N(a, uint32_t, s->n_columns + 1);
 	for (uint32_t i = 0; i < s->n_columns; i++)
-		s->types[i] = get_number(c, UINT32_MAX);
-	TRY(get_optional(a, c, &s->cond));
-	TRY(get_optional(a, c, &s->filter));
-	s->n_rows = get_number(c, EX_PROGRAM_SIDE_BYTES);
+		s->types[i] = cur_at_most(c, UINT32_MAX);
+	TRY(ex_decode_optional(a, c, &s->cond));
+	TRY(ex_decode_optional(a, c, &s->filter));
+	s->n_rows = cur_at_most(c, EX_PROGRAM_SIDE_BYTES);
 	s->rows = cur_lenstr(c);
 	return NULL;
 }
@@ -406,13 +369,13 @@ get_extension(struct arena *a, struct cur *c, struct ex_program *p)
 {
 	size_t rows = 0;
 
-	p->n_plain = get_number(c, EX_PROGRAM_PLAIN_BYTES);
+	p->n_plain = cur_at_most(c, EX_PROGRAM_PLAIN_BYTES);
 	p->plain = NEW_N(a, struct str, p->n_plain + 1);
 	for (uint32_t i = 0; i < p->n_plain && cur_ok(c); i++) {
 		p->plain[i] = cur_lenstr(c);
 		c->bad |= i && str_cmp(p->plain[i - 1], p->plain[i]) >= 0;
 	}
-	p->n_sides = get_number(c, EX_PROGRAM_SIDES_MAX);
+	p->n_sides = cur_at_most(c, EX_PROGRAM_SIDES_MAX);
 	p->sides = NEW_N(a, struct ex_program_side, p->n_sides + 1);
 	for (uint32_t i = 0; i < p->n_sides; i++) {
 		TRY(get_side(a, c, &p->sides[i]));
@@ -441,14 +404,14 @@ ex_program_decode(struct arena *a, struct str bytes, struct ex_program **out)
 		    "by this node",
 		    format, kind);
 	p->kind = (enum ex_program_kind)kind;
-	p->limit = get_number(&c, EX_PROGRAM_LIMIT_MAX);
-	p->n_keys = get_number(&c, EX_PROGRAM_LIST_MAX);
+	p->limit = cur_at_most(&c, EX_PROGRAM_LIMIT_MAX);
+	p->n_keys = cur_at_most(&c, EX_PROGRAM_LIST_MAX);
 	p->keys = NEW_N(a, struct ex_program_key, p->n_keys + 1);
 	for (uint32_t i = 0; i < p->n_keys; i++) {
 		uint32_t order;
 
 		TRY(get_expr(a, &c, &p->keys[i].e));
-		order = get_number(
+		order = cur_at_most(
 		    &c, kind == EX_PROGRAM_TOP ? EX_TIES_DENSE << 3 | 7 : 3);
 		p->keys[i].order = (struct cl_key_order){order & 1, order & 2};
 		c.bad |= order & 4 && p->n_group_keys++ != i;
@@ -457,7 +420,7 @@ ex_program_decode(struct arena *a, struct str bytes, struct ex_program **out)
 		c.bad |=
 		    p->ties == EX_TIES_DENSE && p->limit > EX_PROGRAM_DENSE_MAX;
 	}
-	p->n_aggs = get_number(&c, EX_PROGRAM_LIST_MAX);
+	p->n_aggs = cur_at_most(&c, EX_PROGRAM_LIST_MAX);
 	p->aggs = NEW_N(a, struct ex_program_agg, p->n_aggs + 1);
 	for (uint32_t i = 0; i < p->n_aggs; i++)
 		TRY(get_agg(a, &c, &p->aggs[i]));

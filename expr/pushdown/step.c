@@ -206,15 +206,6 @@ ex_step_encode(struct buf *b, const struct ex_step *s)
 
 /* ---- decoding ---- */
 
-static uint32_t
-get_at_most(struct cur *c, uint32_t max)
-{
-	uint64_t n = cur_varint(c);
-
-	c->bad |= n > max;
-	return c->bad ? 0 : (uint32_t)n;
-}
-
 static struct err *
 get_program(struct arena *a, struct cur *c, const struct ex_program **out)
 {
@@ -225,14 +216,6 @@ get_program(struct arena *a, struct cur *c, const struct ex_program **out)
 		TRY(ex_program_decode(a, bytes, &p));
 	*out = p;
 	return NULL;
-}
-
-static struct err *
-get_condition(struct arena *a, struct cur *c, struct expr **out)
-{
-	struct str bytes = cur_lenstr(c);
-
-	return bytes.len ? ex_decode(a, bytes, out) : NULL;
 }
 
 struct err *
@@ -247,21 +230,21 @@ ex_step_decode(struct arena *a, struct str bytes, struct ex_step **out)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "steps of format %u are not supported by this node",
 		    format);
-	s->kind = (enum ex_step_kind)get_at_most(&c, EX_STEP_COMBINE);
-	s->join = (enum ex_side_kind)get_at_most(&c, EX_SIDE_ANTI);
-	s->n_keys = get_at_most(&c, EX_PROGRAM_LIST_MAX);
-	s->width = get_at_most(&c, WIDTH_MAX);
+	s->kind = (enum ex_step_kind)cur_at_most(&c, EX_STEP_COMBINE);
+	s->join = (enum ex_side_kind)cur_at_most(&c, EX_SIDE_ANTI);
+	s->n_keys = cur_at_most(&c, EX_PROGRAM_LIST_MAX);
+	s->width = cur_at_most(&c, WIDTH_MAX);
 	TRY(get_program(a, &c, &s->inputs[0]));
 	TRY(get_program(a, &c, &s->inputs[1]));
-	TRY(get_condition(a, &c, &s->cond));
-	TRY(get_condition(a, &c, &s->filter));
+	TRY(ex_decode_optional(a, &c, &s->cond));
+	TRY(ex_decode_optional(a, &c, &s->filter));
 	TRY(get_program(a, &c, &s->output));
-	s->limit = get_at_most(&c, UINT32_MAX);
-	s->n_order = get_at_most(&c, EX_PROGRAM_LIST_MAX);
+	s->limit = cur_at_most(&c, UINT32_MAX);
+	s->n_order = cur_at_most(&c, EX_PROGRAM_LIST_MAX);
 	s->order = NEW_N(a, struct ex_step_order, s->n_order + 1);
 	for (uint32_t i = 0; i < s->n_order; i++) {
-		uint32_t value = get_at_most(&c, EX_PROGRAM_LIST_MAX);
-		uint32_t order = get_at_most(&c, 3);
+		uint32_t value = cur_at_most(&c, EX_PROGRAM_LIST_MAX);
+		uint32_t order = cur_at_most(&c, 3);
 
 		s->order[i] =
 		    (struct ex_step_order){value, {order & 1, order & 2}};

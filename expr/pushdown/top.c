@@ -1,5 +1,7 @@
 #include "expr/pushdown/top.h"
 
+#include "base/order.h"
+
 #include <stdlib.h>
 
 #include "expr/pushdown/filter.h"
@@ -16,6 +18,7 @@
 #define ROW_OVERHEAD       8u
 
 struct entry {
+	/* order_str compares the first field. */
 	struct str order; /* the keys and the arrival, comparable as bytes */
 	struct val first; /* the first key, unless it has bytes */
 	struct cl_row row;
@@ -280,20 +283,13 @@ ex_top_last_key(const struct ex_top *t)
 	return t->n == t->p->limit ? &t->heap[0].first : NULL;
 }
 
-static int
-by_order(const void *x, const void *y)
-{
-	return str_cmp(
-	    ((const struct entry *)x)->order, ((const struct entry *)y)->order);
-}
-
 void
 ex_top_finish(struct ex_top *t)
 {
 	if (t->ranked)
 		t->ranked_rows = ex_ranked_rows(t->ranked);
 	else if (t->n > 1)
-		qsort(t->heap, t->n, sizeof *t->heap, by_order);
+		qsort(t->heap, t->n, sizeof *t->heap, order_str);
 }
 
 struct cl_row

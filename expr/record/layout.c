@@ -12,19 +12,13 @@ struct columns {
 	uint32_t n; /* places, up to the last field */
 };
 
-static bool
-is_visible(const struct cl_column *c)
-{
-	return !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED));
-}
-
 static struct columns
 columns_of(const struct cl_object *o)
 {
 	struct columns c;
 
 	c.items = cl_object_columns(o, &c.count);
-	while (c.count && !is_visible(&c.items[c.count - 1]))
+	while (c.count && !cl_column_is_visible(&c.items[c.count - 1]))
 		c.count--;
 	c.n = c.count ? c.items[c.count - 1].id : 0;
 	return c;
@@ -39,7 +33,7 @@ type_at(struct columns c, uint32_t place)
 	while (i && c.items[i - 1].id > place + 1)
 		i--;
 	return i && c.items[i - 1].id == place + 1 &&
-		       is_visible(&c.items[i - 1])
+		       cl_column_is_visible(&c.items[i - 1])
 		   ? c.items[i - 1].type
 		   : 0;
 }

@@ -135,7 +135,7 @@ field_with_id(const struct cl_table *t, uint32_t id)
 {
 	const struct cl_column *c = cl_table_column_id(t, id);
 
-	return c && !(c->flags & (CL_COL_HIDDEN | CL_COL_DROPPED)) ? c : NULL;
+	return c && cl_column_is_visible(c) ? c : NULL;
 }
 
 static uint32_t

@@ -1,5 +1,7 @@
 #include "expr/sample/table_sample.h"
 
+#include "base/float_bits.h"
+
 #include <endian.h>
 #include <xxhash.h>
 
@@ -32,11 +34,9 @@ BODY(checked_seed)
 static bool
 is_chosen(struct str bytes, double share, double seed)
 {
-	uint64_t bits;
+	uint64_t hash = XXH64(bytes.p, bytes.len, double_bits(seed));
 
-	memcpy(&bits, &seed, sizeof bits);
-	return (double)(XXH64(bytes.p, bytes.len, bits) >> 11) * 0x1p-53 <
-	       share;
+	return (double)(hash >> 11) * 0x1p-53 < share;
 }
 
 BODY(in_sample)

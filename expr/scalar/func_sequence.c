@@ -6,7 +6,7 @@
 static struct err *
 call(const struct ex_ctx *ctx, struct ex_sequence *s, struct val *out)
 {
-	const struct ex_env *env = ctx->env ? ctx->env : &ex_env_default;
+	const struct ex_env *env = ex_env_of(ctx);
 
 	if (!env->sequence)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -111,7 +111,7 @@ BODY(setval)
 
 BODY(serial_sequence)
 {
-	const struct ex_env *env = ctx->env ? ctx->env : &ex_env_default;
+	const struct ex_env *env = ex_env_of(ctx);
 	struct str name;
 
 	UNUSED(n);
@@ -128,8 +128,8 @@ BODY(serial_sequence)
 BODY(text_regclass)
 {
 	UNUSED(n);
-	return ex_in(ctx->arena, ctx->env ? ctx->env : &ex_env_default,
-	    EX_REGCLASS, -1, args[0].u.s, out);
+	return ex_in(
+	    ctx->arena, ex_env_of(ctx), EX_REGCLASS, -1, args[0].u.s, out);
 }
 
 static const struct ex_func funcs[] = {

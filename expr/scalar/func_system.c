@@ -3,12 +3,6 @@
 #include "expr/datetime/datetime.h"
 #include "expr/func_int.h"
 
-static const struct ex_env *
-env_of(const struct ex_ctx *ctx)
-{
-	return ctx->env ? ctx->env : &ex_env_default;
-}
-
 static struct err *
 not_here(const struct ex_ctx *ctx, const char *what)
 {
@@ -20,7 +14,7 @@ BODY(version)
 {
 	UNUSED(args);
 	UNUSED(n);
-	ex_set_str(out, env_of(ctx)->version);
+	ex_set_str(out, ex_env_of(ctx)->version);
 	return NULL;
 }
 
@@ -28,7 +22,7 @@ BODY(current_user)
 {
 	UNUSED(args);
 	UNUSED(n);
-	ex_set_str(out, env_of(ctx)->user);
+	ex_set_str(out, ex_env_of(ctx)->user);
 	return NULL;
 }
 
@@ -36,7 +30,7 @@ BODY(session_user)
 {
 	UNUSED(args);
 	UNUSED(n);
-	ex_set_str(out, env_of(ctx)->session_user);
+	ex_set_str(out, ex_env_of(ctx)->session_user);
 	return NULL;
 }
 
@@ -44,7 +38,7 @@ BODY(current_database)
 {
 	UNUSED(args);
 	UNUSED(n);
-	ex_set_str(out, env_of(ctx)->database);
+	ex_set_str(out, ex_env_of(ctx)->database);
 	return NULL;
 }
 
@@ -52,8 +46,8 @@ BODY(current_schema)
 {
 	UNUSED(args);
 	UNUSED(n);
-	if (env_of(ctx)->schema.len)
-		ex_set_str(out, env_of(ctx)->schema);
+	if (ex_env_of(ctx)->schema.len)
+		ex_set_str(out, ex_env_of(ctx)->schema);
 	return NULL;
 }
 
@@ -61,7 +55,7 @@ BODY(backend_pid)
 {
 	UNUSED(args);
 	UNUSED(n);
-	ex_set_int(out, env_of(ctx)->backend_pid);
+	ex_set_int(out, ex_env_of(ctx)->backend_pid);
 	return NULL;
 }
 
@@ -78,7 +72,7 @@ BODY(transaction_time)
 {
 	UNUSED(args);
 	UNUSED(n);
-	ex_set_int(out, env_of(ctx)->now_us);
+	ex_set_int(out, ex_env_of(ctx)->now_us);
 	return NULL;
 }
 
@@ -86,13 +80,13 @@ BODY(statement_time)
 {
 	UNUSED(args);
 	UNUSED(n);
-	ex_set_int(out, env_of(ctx)->statement_us);
+	ex_set_int(out, ex_env_of(ctx)->statement_us);
 	return NULL;
 }
 
 BODY(clock_time)
 {
-	const struct ex_env *env = env_of(ctx);
+	const struct ex_env *env = ex_env_of(ctx);
 
 	UNUSED(args);
 	UNUSED(n);
@@ -104,7 +98,7 @@ BODY(clock_time)
 
 BODY(sleep_seconds)
 {
-	const struct ex_env *env = env_of(ctx);
+	const struct ex_env *env = ex_env_of(ctx);
 
 	UNUSED(n);
 	if (!env->sleep)
@@ -118,7 +112,7 @@ BODY(sleep_seconds)
 
 BODY(random_uuid)
 {
-	const struct ex_env *env = env_of(ctx);
+	const struct ex_env *env = ex_env_of(ctx);
 	uint8_t *p = arena_alloc(ctx->arena, 16);
 
 	UNUSED(args);
@@ -134,7 +128,7 @@ BODY(random_uuid)
 
 BODY(placement_of)
 {
-	const struct ex_env *env = env_of(ctx);
+	const struct ex_env *env = ex_env_of(ctx);
 	struct ex_placement p = {.key = args + 1, .n = n - 1};
 
 	if (!env->placement)
@@ -150,7 +144,7 @@ BODY(placement_of)
 
 BODY(txn_id)
 {
-	const struct ex_env *env = env_of(ctx);
+	const struct ex_env *env = ex_env_of(ctx);
 	uint8_t *id = arena_alloc(ctx->arena, 16);
 
 	UNUSED(args);
@@ -164,7 +158,7 @@ BODY(txn_id)
 
 BODY(txn_status)
 {
-	const struct ex_env *env = env_of(ctx);
+	const struct ex_env *env = ex_env_of(ctx);
 	const char *status;
 
 	UNUSED(n);
@@ -180,13 +174,13 @@ BODY(is_in_recovery)
 {
 	UNUSED(args);
 	UNUSED(n);
-	ex_set_bool(out, env_of(ctx)->standby);
+	ex_set_bool(out, ex_env_of(ctx)->standby);
 	return NULL;
 }
 
 BODY(last_replay)
 {
-	const struct ex_env *env = env_of(ctx);
+	const struct ex_env *env = ex_env_of(ctx);
 	int64_t us = 0;
 
 	UNUSED(args);

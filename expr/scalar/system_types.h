@@ -21,7 +21,6 @@
 
 #define EX_INTERNAL      2281u
 #define EX_NAME_ARRAY    1003u
-#define EX_OID_ARRAY     1028u
 #define EX_ACLITEM_ARRAY 1034u
 
 /* (name, i): byte i of a name, from 0, as "char". */

@@ -208,10 +208,8 @@ tid_in(struct arena *a, const struct ex_env *env, struct str text,
 
 	UNUSED(env);
 	UNUSED(typmod);
-	if (!str_has_prefix(rest, STR("(")))
-		return ex_bad_text(a, "tid", text);
-	rest = str_skip(rest, 1);
-	if (!take_part(&rest, UINT32_MAX, ',', &block) ||
+	if (!str_take_char(&rest, '(') ||
+	    !take_part(&rest, UINT32_MAX, ',', &block) ||
 	    !take_part(&rest, UINT16_MAX, ')', &offset) || rest.len)
 		return ex_bad_text(a, "tid", text);
 	return received(

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/float_bits.h"
 #include "expr/type_impl.h"
 
 /* ---- text in ---- */
@@ -254,50 +255,13 @@ float_out(struct buf *b, const struct ex_env *env, struct val v)
 
 /* ---- bytes ---- */
 
-static double
-of_bits32(uint32_t bits)
-{
-	float f;
-
-	memcpy(&f, &bits, sizeof(f));
-	return (double)f;
-}
-
-static uint32_t
-bits32(double d)
-{
-	float f = (float)d;
-	uint32_t bits;
-
-	memcpy(&bits, &f, sizeof(bits));
-	return bits;
-}
-
-static double
-of_bits64(uint64_t bits)
-{
-	double d;
-
-	memcpy(&d, &bits, sizeof(d));
-	return d;
-}
-
-static uint64_t
-bits64(double d)
-{
-	uint64_t bits;
-
-	memcpy(&bits, &d, sizeof(bits));
-	return bits;
-}
-
 static struct err *
 float4_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 {
 	struct cur c = cur_of(bytes);
 
 	(void)typmod;
-	*out = val_double(EX_FLOAT4, of_bits32(cur_be32(&c)));
+	*out = val_double(EX_FLOAT4, (double)float_of_bits(cur_be32(&c)));
 	return ex_recv_end(a, &c);
 }
 
@@ -307,32 +271,32 @@ float8_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 	struct cur c = cur_of(bytes);
 
 	(void)typmod;
-	*out = val_double(EX_FLOAT8, of_bits64(cur_be64(&c)));
+	*out = val_double(EX_FLOAT8, double_of_bits(cur_be64(&c)));
 	return ex_recv_end(a, &c);
 }
 
 static void
 float4_send(struct buf *b, struct val v)
 {
-	buf_be32(b, bits32(v.u.d));
+	buf_be32(b, float_bits((float)v.u.d));
 }
 
 static void
 float8_send(struct buf *b, struct val v)
 {
-	buf_be64(b, bits64(v.u.d));
+	buf_be64(b, double_bits(v.u.d));
 }
 
 static void
 float4_row_enc(struct buf *b, struct val v)
 {
-	buf_le32(b, bits32(v.u.d));
+	buf_le32(b, float_bits((float)v.u.d));
 }
 
 static void
 float8_row_enc(struct buf *b, struct val v)
 {
-	buf_le64(b, bits64(v.u.d));
+	buf_le64(b, double_bits(v.u.d));
 }
 
 static bool
@@ -341,7 +305,7 @@ float4_row_dec(struct arena *a, struct str bytes, struct val *v)
 	struct cur c = cur_of(bytes);
 
 	(void)a;
-	v->u.d = of_bits32(cur_le32(&c));
+	v->u.d = (double)float_of_bits(cur_le32(&c));
 	return cur_done(&c);
 }
 
@@ -351,7 +315,7 @@ float8_row_dec(struct arena *a, struct str bytes, struct val *v)
 	struct cur c = cur_of(bytes);
 
 	(void)a;
-	v->u.d = of_bits64(cur_le64(&c));
+	v->u.d = double_of_bits(cur_le64(&c));
 	return cur_done(&c);
 }
 

@@ -235,12 +235,6 @@ int2_send(struct buf *b, struct val v)
 	buf_be16(b, (uint16_t)v.u.i);
 }
 
-static void
-int4_send(struct buf *b, struct val v)
-{
-	buf_be32(b, (uint32_t)v.u.i);
-}
-
 bool
 ex_is_oid_type(uint32_t type)
 {
@@ -300,12 +294,6 @@ accept_stored(struct val *v)
 	return i >= INT32_MIN && i <= UINT32_MAX;
 }
 
-static void
-int_row_enc(struct buf *b, struct val v)
-{
-	buf_varint(b, ex_zigzag(v.u.i));
-}
-
 static bool
 int_row_dec(struct arena *a, struct str bytes, struct val *v)
 {
@@ -326,7 +314,7 @@ int_key_dec(
 #define INT_COMMON                                                             \
 	.category = 'N', .tag = CL_TAG_INT, .cmp = ex_cmp_int,                 \
 	.key_enc = ex_key_enc_int, .key_dec = int_key_dec, .key_exact = true,  \
-	.row_enc = int_row_enc, .row_dec = int_row_dec
+	.row_enc = ex_row_enc_int, .row_dec = int_row_dec
 
 const struct ex_type ex_type_def_int2 = {
     .oid = EX_INT2,
@@ -349,7 +337,7 @@ const struct ex_type ex_type_def_int4 = {
     .array = 1007,
     .in = int4_in,
     .recv = int4_recv,
-    .send = int4_send,
+    .send = ex_send_be32,
     .out = int_out,
     INT_COMMON,
 };
@@ -376,7 +364,7 @@ const struct ex_type ex_type_def_oid = {
     .array = 1028,
     .in = oid_in,
     .recv = oid_recv,
-    .send = int4_send,
+    .send = ex_send_be32,
     .out = int_out,
     INT_COMMON,
 };
@@ -389,7 +377,7 @@ const struct ex_type ex_type_def_regclass = {
     .array = 2210,
     .in = regclass_in,
     .recv = regclass_recv,
-    .send = int4_send,
+    .send = ex_send_be32,
     .out = regclass_out,
     INT_COMMON,
 };

@@ -1,4 +1,5 @@
 /* The entries, casts and lookup functions of the reg* types. */
+#include "base/ascii.h"
 #include "cluster/catalog.h"
 #include "expr/fts/config.h"
 #include "expr/name_settings.h"
@@ -56,7 +57,7 @@ static bool
 is_number(struct str s)
 {
 	for (size_t i = 0; i < s.len; i++)
-		if (s.p[i] < '0' || s.p[i] > '9')
+		if (!ascii_is_digit(s.p[i]))
 			return false;
 	return s.len > 0;
 }
@@ -315,20 +316,14 @@ reg_row_dec(struct arena *a, struct str bytes, struct val *v)
 
 /* ---- functions ---- */
 
-static const struct ex_env *
-env_of(const struct ex_ctx *ctx)
-{
-	return ctx->env ? ctx->env : &ex_env_default;
-}
-
 /* to_regclass() and its like return NULL for a name that finds no object. */
 BODY(to_reg)
 {
 	static const char *const absent[] = {ERRCODE_UNDEFINED_TABLE,
 	    ERRCODE_UNDEFINED_OBJECT, ERRCODE_UNDEFINED_FUNCTION,
 	    ERRCODE_AMBIGUOUS_FUNCTION, ERRCODE_INVALID_SCHEMA_NAME};
-	struct err *e = find(ctx->arena, env_of(ctx), args[0].u.s, out);
-	const struct ex_env *env = env_of(ctx);
+	struct err *e = find(ctx->arena, ex_env_of(ctx), args[0].u.s, out);
+	const struct ex_env *env = ex_env_of(ctx);
 	const char *schema, *name;
 
 	UNUSED(n);
@@ -395,7 +390,7 @@ BODY(format_type)
 			    "invalid INTERVAL typmod: 0x%x", (unsigned)typmod);
 	}
 	buf_init(&b, ctx->arena);
-	put_type(&b, env_of(ctx), oid, typmod, !args[1].null);
+	put_type(&b, ex_env_of(ctx), oid, typmod, !args[1].null);
 	ex_set_str(out, b.len ? buf_view(&b) : str_c(oid ? "???" : "-"));
 	return NULL;
 }

@@ -64,12 +64,6 @@ counter_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 	return NULL;
 }
 
-static void
-counter_send(struct buf *b, struct val v)
-{
-	buf_be32(b, (uint32_t)v.u.i);
-}
-
 static bool
 counter_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
@@ -277,12 +271,6 @@ string_key_dec(
 	return ex_type_def_text.key_dec(c, o, a, v);
 }
 
-static bool
-string_row_dec(struct arena *a, struct str bytes, struct val *v)
-{
-	return ex_type_def_text.row_dec(a, bytes, v);
-}
-
 /* ---- entries ---- */
 
 #define TYPE(oid_, name_, len_, category_, ...)                                \
@@ -293,7 +281,7 @@ string_row_dec(struct arena *a, struct str bytes, struct val *v)
 	}
 #define COUNTER                                                                \
 	.tag = CL_TAG_INT, .by_value = true, .in = counter_in,                 \
-	.out = counter_out, .recv = counter_recv, .send = counter_send,        \
+	.out = counter_out, .recv = counter_recv, .send = ex_send_be32,        \
 	.cmp = ex_cmp_int, .key_enc = ex_key_enc_int,                          \
 	.key_dec = counter_key_dec, .key_exact = true,                         \
 	.row_enc = counter_row_enc, .row_dec = counter_row_dec
@@ -308,7 +296,7 @@ string_row_dec(struct arena *a, struct str bytes, struct val *v)
 	.key_dec = pair_key_dec, .row_dec = pair_row_dec
 #define STRING                                                                 \
 	BYTES, .tag = CL_TAG_TEXT, .out = ex_out_bytes,                        \
-	       .key_dec = string_key_dec, .row_dec = string_row_dec
+	       .key_dec = string_key_dec, .row_dec = ex_row_dec_utf8
 #define NO_INPUT .in = ex_pseudo_in, .recv = ex_pseudo_recv
 #define PSEUDO   NO_INPUT, .out = ex_out_bytes, .send = ex_send_bytes
 

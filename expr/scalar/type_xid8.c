@@ -80,16 +80,6 @@ xid8_row_enc(struct buf *b, struct val v)
 	ex_type_def_int8.row_enc(b, val_int(EX_INT8, v.u.i));
 }
 
-static bool
-xid8_row_dec(struct arena *a, struct str bytes, struct val *v)
-{
-	struct val n = val_int(EX_INT8, 0);
-	bool ok = ex_type_def_int8.row_dec(a, bytes, &n);
-
-	v->u.i = n.u.i;
-	return ok;
-}
-
 BODY(low_half)
 {
 	UNUSED(ctx);
@@ -115,7 +105,7 @@ static const struct ex_type xid8 = {.oid = EX_XID8,
     .key_dec = xid8_key_dec,
     .key_exact = true,
     .row_enc = xid8_row_enc,
-    .row_dec = xid8_row_dec};
+    .row_dec = ex_row_dec_int8};
 
 static const struct ex_type *const types[] = {&xid8};
 static const struct ex_func funcs[] = {

@@ -61,29 +61,19 @@ take_id(struct str *s)
 }
 
 static bool
-take(struct str *s, char c)
-{
-	bool found = s->len && s->p[0] == c;
-
-	if (found)
-		*s = str_skip(*s, 1);
-	return found;
-}
-
-static bool
 parse(struct arena *a, struct str text, struct ex_xid_snapshot *s)
 {
 	uint32_t cap = 0;
 
 	*s = (struct ex_xid_snapshot){.xmin = take_id(&text)};
-	if (!take(&text, ':'))
+	if (!str_take_char(&text, ':'))
 		return false;
 	s->xmax = take_id(&text);
-	if (!take(&text, ':') || !has_valid_bounds(s))
+	if (!str_take_char(&text, ':') || !has_valid_bounds(s))
 		return false;
 	while (text.len)
 		if (!add(a, s, &cap, take_id(&text)) ||
-		    (text.len && !take(&text, ',')))
+		    (text.len && !str_take_char(&text, ',')))
 			return false;
 	return true;
 }

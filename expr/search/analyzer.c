@@ -1,5 +1,8 @@
 #include "expr/search/analyzer.h"
 
+#include "base/ascii.h"
+#include "expr/text/text_int.h"
+
 #include <stdatomic.h>
 #include <unicode/ubrk.h>
 #include <unicode/uchar.h>
@@ -141,12 +144,6 @@ emit(struct analysis *x, struct str term, size_t start, size_t end)
 		x->fn(&t, x->arg);
 }
 
-static char
-lower(char c)
-{
-	return (char)(c >= 'A' && c <= 'Z' ? c + 32 : c);
-}
-
 /* Where a loop over the bytes from `at` to `end` has to poll. */
 static size_t
 poll_at(size_t at, size_t end)
@@ -180,7 +177,7 @@ emit_lowered(struct analysis *x, size_t start, size_t end)
 
 	for (size_t i = start; i < end; guard_poll())
 		for (size_t stop = poll_at(i, end); i < stop; i++)
-			word[i - start] = lower(x->text.p[i]);
+			word[i - start] = ex_lower(x->text.p[i]);
 	emit(x, str_of(word, end - start), start, end);
 }
 
@@ -301,7 +298,7 @@ emit_ascii(struct analysis *x, size_t start, size_t end)
 	struct str word = str_of(x->text.p + start, end - start);
 	unsigned h = stop_hash(word);
 
-	if (!x->sieve || x->sieve->initials[(uint8_t)lower(word.p[0])] ||
+	if (!x->sieve || x->sieve->initials[(uint8_t)ex_lower(word.p[0])] ||
 	    x->sieve->stops[h / 8] >> h % 8 & 1) {
 		emit_lowered(x, start, end);
 		return;
@@ -414,26 +411,15 @@ divide_by_icu(struct analysis *x, size_t start, size_t end)
 	}
 }
 
-static bool
-is_letter(char c)
-{
-	return (unsigned)((c | 32) - 'a') < 26;
-}
-
-static bool
-is_digit(char c)
-{
-	return (unsigned)(c - '0') < 10;
-}
-
 /* Whether the punctuation at p[0] joins its neighbors, as in don't and 1,000.
  */
 static bool
 joins(const char *p)
 {
-	if (is_digit(p[-1]) && is_digit(p[1]))
+	if (ascii_is_digit(p[-1]) && ascii_is_digit(p[1]))
 		return *p != '"';
-	return is_letter(p[-1]) && is_letter(p[1]) && (*p == '.' || *p == '\'');
+	return ascii_is_letter(p[-1]) && ascii_is_letter(p[1]) &&
+	       (*p == '.' || *p == '\'');
 }
 
 static void
@@ -446,7 +432,7 @@ divide_ascii(struct analysis *x, size_t start, size_t end)
 
 		guard_poll();
 		for (; at < end; at++) {
-			if (is_letter(p[at]) || is_digit(p[at]))
+			if (ascii_is_letter(p[at]) || ascii_is_digit(p[at]))
 				word = true;
 			else if (p[at] != '_' &&
 				 (at == start || at + 1 == end ||
@@ -465,8 +451,9 @@ divide_ascii(struct analysis *x, size_t start, size_t end)
 static bool
 separates(char c)
 {
-	return !is_letter(c) && !is_digit(c) && !(c & 0x80) && c != '_' &&
-	       c != '.' && c != ',' && c != ';' && c != '\'' && c != '"';
+	return !ascii_is_letter(c) && !ascii_is_digit(c) && !(c & 0x80) &&
+	       c != '_' && c != '.' && c != ',' && c != ';' && c != '\'' &&
+	       c != '"';
 }
 
 static void

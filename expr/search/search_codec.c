@@ -10,15 +10,6 @@
 #define REAL_MIN 1e-18
 
 static void
-put_real(struct buf *b, double d)
-{
-	uint64_t bits;
-
-	memcpy(&bits, &d, sizeof bits);
-	buf_le64(b, bits);
-}
-
-static void
 put_query(struct buf *b, const struct ex_search *s)
 {
 	buf_varint(b, FORMAT);
@@ -56,9 +47,9 @@ ex_search_encode(struct arena *a, const struct ex_search *s)
 	put_query(&b, s);
 	buf_varint(&b, s->has_statistics);
 	for (uint32_t i = 0; s->has_statistics && i < s->n_fields; i++)
-		put_real(&b, s->fields[i].average);
+		buf_double(&b, s->fields[i].average);
 	for (uint32_t i = 0; s->has_statistics && i < s->n_leaves; i++)
-		put_real(&b, s->leaves[i].weight);
+		buf_double(&b, s->leaves[i].weight);
 	return buf_view(&b);
 }
 
@@ -80,23 +71,11 @@ ex_search_same(const struct ex_search *x, const struct ex_search *y)
 
 /* ---- decoding ---- */
 
-/* A number above `max` makes the cursor bad, and gives 0. */
-static uint32_t
-get_number(struct cur *c, uint32_t max)
-{
-	uint64_t v = cur_varint(c);
-
-	c->bad |= v > max;
-	return v > max ? 0 : (uint32_t)v;
-}
-
 static double
 get_real(struct cur *c, double min)
 {
-	uint64_t bits = cur_le64(c);
-	double d;
+	double d = cur_double(c);
 
-	memcpy(&d, &bits, sizeof d);
 	c->bad |= !(d >= min && d <= REAL_MAX);
 	return d;
 }
@@ -113,7 +92,7 @@ get_text(struct cur *c)
 static struct err *
 get_fields(struct arena *a, struct cur *c, struct ex_search *s)
 {
-	s->n_fields = get_number(c, EX_SEARCH_FIELDS_MAX);
+	s->n_fields = cur_at_most(c, EX_SEARCH_FIELDS_MAX);
 	c->bad |= !s->n_fields;
 	s->fields = NEW_N(a, struct ex_search_field, s->n_fields + 1);
 	for (uint32_t i = 0; i < s->n_fields; i++) {
@@ -123,8 +102,8 @@ get_fields(struct arena *a, struct cur *c, struct ex_search *s)
 		f->name = get_text(c);
 		analyzer = get_text(c);
 		f->analyzer = ex_analyzer_find(analyzer);
-		f->column = get_number(c, EX_SEARCH_FIELDS_MAX - 1);
-		f->boost = get_number(c, EX_SEARCH_BOOST_MAX);
+		f->column = cur_at_most(c, EX_SEARCH_FIELDS_MAX - 1);
+		f->boost = cur_at_most(c, EX_SEARCH_BOOST_MAX);
 		if (cur_ok(c) && !f->analyzer)
 			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "analyzer \"%.*s\" is not supported by this build",
@@ -136,13 +115,13 @@ get_fields(struct arena *a, struct cur *c, struct ex_search *s)
 static void
 get_leaves(struct arena *a, struct cur *c, struct ex_search *s)
 {
-	s->n_leaves = get_number(c, EX_SEARCH_LEAVES_MAX);
+	s->n_leaves = cur_at_most(c, EX_SEARCH_LEAVES_MAX);
 	s->leaves = NEW_N(a, struct ex_search_leaf, s->n_leaves + 1);
 	for (uint32_t i = 0; i < s->n_leaves; i++) {
 		struct ex_search_leaf *leaf = &s->leaves[i];
 
-		leaf->field = get_number(c, s->n_fields - 1);
-		leaf->prefix = get_number(c, 1);
+		leaf->field = cur_at_most(c, s->n_fields - 1);
+		leaf->prefix = cur_at_most(c, 1);
 		leaf->term = cur_lenstr(c);
 		c->bad |= !leaf->term.len;
 	}
@@ -190,13 +169,13 @@ link_nodes(struct ex_search *s, uint32_t at, uint32_t depth)
 static void
 get_nodes(struct arena *a, struct cur *c, struct ex_search *s)
 {
-	s->n_nodes = get_number(c, EX_SEARCH_NODES_MAX);
+	s->n_nodes = cur_at_most(c, EX_SEARCH_NODES_MAX);
 	s->nodes = NEW_N(a, struct ex_search_node, s->n_nodes + 1);
 	for (uint32_t i = 0; i < s->n_nodes; i++) {
-		s->nodes[i].op = get_number(c, EX_SEARCH_GROUP);
-		s->nodes[i].occur = get_number(c, EX_SEARCH_MUST_NOT);
-		s->nodes[i].count = get_number(c, EX_SEARCH_TEXT_MAX);
-		s->nodes[i].operand = get_number(c, EX_SEARCH_LEAVES_MAX - 1);
+		s->nodes[i].op = cur_at_most(c, EX_SEARCH_GROUP);
+		s->nodes[i].occur = cur_at_most(c, EX_SEARCH_MUST_NOT);
+		s->nodes[i].count = cur_at_most(c, EX_SEARCH_TEXT_MAX);
+		s->nodes[i].operand = cur_at_most(c, EX_SEARCH_LEAVES_MAX - 1);
 	}
 	if (cur_ok(c) && s->n_nodes)
 		c->bad = !link_nodes(s, 0, 1) || s->nodes[0].end != s->n_nodes;
@@ -207,20 +186,20 @@ ex_search_decode(struct arena *a, struct str bytes, struct ex_search **out)
 {
 	struct ex_search *s = *out = NEW(a, struct ex_search);
 	struct cur c = cur_of(bytes);
-	uint32_t format = get_number(&c, UINT32_MAX);
+	uint32_t format = cur_at_most(&c, UINT32_MAX);
 
 	if (cur_ok(&c) && format != FORMAT)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "format %u of compiled search queries is not supported by "
 		    "this build",
 		    format);
-	s->form = get_number(&c, EX_SEARCH_SYNTAX);
-	s->index = get_number(&c, UINT32_MAX);
+	s->form = cur_at_most(&c, EX_SEARCH_SYNTAX);
+	s->index = cur_at_most(&c, UINT32_MAX);
 	s->text = get_text(&c);
 	TRY(get_fields(a, &c, s));
 	get_leaves(a, &c, s);
 	get_nodes(a, &c, s);
-	s->has_statistics = get_number(&c, 1);
+	s->has_statistics = cur_at_most(&c, 1);
 	for (uint32_t i = 0; s->has_statistics && i < s->n_fields; i++)
 		s->fields[i].average = get_real(&c, REAL_MIN);
 	for (uint32_t i = 0; s->has_statistics && i < s->n_leaves; i++)

@@ -1,5 +1,6 @@
 /* highlight(): which words are marked, and which passage is shown. */
 
+#include "base/ascii.h"
 #include "base/guard.h"
 #include "expr/func_define.h"
 #include "expr/search/search_row.h"
@@ -187,12 +188,6 @@ best_run(struct str text, const struct ex_marks *m, size_t length)
 	return best;
 }
 
-static bool
-is_space(char c)
-{
-	return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
 /* Adds context on both sides up to `length` characters. Where the text has
  * spaces, the passage neither begins nor ends inside a word. */
 static struct passage
@@ -213,12 +208,14 @@ widen(struct str text, struct passage run, size_t length)
 	p.end = forward(text, p.end, &after);
 	p.start = backward(text, p.start, &after);
 	for (at = p.start; at && at <= run.start; at++)
-		if (is_space(text.p[at - 1]) && !is_space(text.p[at])) {
+		if (ascii_is_space(text.p[at - 1]) &&
+		    !ascii_is_space(text.p[at])) {
 			p.start = at;
 			break;
 		}
 	for (at = p.end; at < text.len && at && at >= run.end; at--)
-		if (is_space(text.p[at]) && !is_space(text.p[at - 1])) {
+		if (ascii_is_space(text.p[at]) &&
+		    !ascii_is_space(text.p[at - 1])) {
 			p.end = at;
 			break;
 		}

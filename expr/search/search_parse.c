@@ -6,6 +6,7 @@
  *   primary = [field:] ( word | word* | "phrase" | "(" list ")" )
  *
  * A part without terms, such as a stop word, is left out. */
+#include "base/ascii.h"
 #include "base/guard.h"
 #include "expr/search/analyzer.h"
 #include "expr/search/search.h"
@@ -249,15 +250,9 @@ char_at(const struct parser *p, size_t at)
 }
 
 static bool
-is_blank(char c)
-{
-	return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
-static bool
 ends_word(char c)
 {
-	return !c || is_blank(c) || c == '(' || c == ')' || c == '"';
+	return !c || ascii_is_space(c) || c == '(' || c == ')' || c == '"';
 }
 
 /* Skips white space, and returns the next character. */
@@ -265,7 +260,7 @@ static char
 peek(struct parser *p)
 {
 	guard_poll();
-	while (is_blank(char_at(p, p->at)))
+	while (ascii_is_space(char_at(p, p->at)))
 		p->at++;
 	return char_at(p, p->at);
 }
@@ -392,7 +387,7 @@ parse_signed(struct parser *p, uint32_t field, struct part **out)
 		negated = !negated;
 	c = peek(p);
 	/* A sign that stands alone is punctuation. */
-	if ((c == '+' || c == '-') && !is_blank(char_at(p, p->at + 1))) {
+	if ((c == '+' || c == '-') && !ascii_is_space(char_at(p, p->at + 1))) {
 		p->at++;
 		negated ^= c == '-';
 		occur = EX_SEARCH_MUST;

@@ -1,6 +1,7 @@
 #include "expr/search/search_row.h"
 
 #include "base/guard.h"
+#include "base/order.h"
 
 /* Occurrences that one row may keep: each takes memory. */
 #define OCCURRENCES_MAX (4u << 20)
@@ -114,19 +115,9 @@ ex_matching_read(struct ex_matching *m, uint32_t field, struct val v)
 const struct ex_occurrence *
 ex_occurrence_at(const struct ex_occurrences *o, uint32_t position)
 {
-	uint32_t lo = 0, hi = o->n;
-
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (o->list[mid].position == position)
-			return &o->list[mid];
-		if (o->list[mid].position < position)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return NULL;
+	if (!o->n)
+		return NULL;
+	return bsearch(&position, o->list, o->n, sizeof *o->list, order_u32);
 }
 
 struct err *

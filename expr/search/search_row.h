@@ -14,6 +14,7 @@ struct ex_matcher {
 };
 
 struct ex_occurrence {
+	/* order_u32 compares the first field. */
 	uint32_t position, start, end; /* as in struct ex_token */
 };
 

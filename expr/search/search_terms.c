@@ -2,6 +2,7 @@
 
 #include "base/guard.h"
 #include "base/map.h"
+#include "base/order.h"
 #include "expr/search/analyzer.h"
 #include "expr/search/search.h"
 
@@ -71,13 +72,6 @@ count_token(const struct ex_token *t, void *arg)
 	}
 }
 
-static int
-by_bytes(const void *x, const void *y)
-{
-	return str_cmp(((const struct ex_term *)x)->bytes,
-	    ((const struct ex_term *)y)->bytes);
-}
-
 struct err *
 ex_search_terms(
     struct arena *a, struct str analyzer, struct val v, struct ex_terms *out)
@@ -94,7 +88,7 @@ ex_search_terms(
 		return NULL;
 	TRY(ex_analyze(a, an, EX_ANALYZE_TERMS, v.u.s, count_token, &c));
 	if (out->n > 1)
-		guard_sort(out->list, out->n, sizeof *out->list, by_bytes);
+		guard_sort(out->list, out->n, sizeof *out->list, order_str);
 	return NULL;
 }
 

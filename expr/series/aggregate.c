@@ -49,12 +49,6 @@ sum_from(const struct ex_numbers *v, double origin, bool squares)
 	return lanes[0] + lanes[1] + lanes[2] + lanes[3];
 }
 
-static void
-put_double(struct buf *b, double d)
-{
-	buf_le64(b, (uint64_t)val_double(EX_FLOAT8, d).u.i);
-}
-
 /* Leaves the buffer empty if the values are to be added one by one. */
 static void
 put_state(struct buf *b, const struct ex_agg *g, const struct ex_numbers *v)
@@ -74,9 +68,9 @@ put_state(struct buf *b, const struct ex_agg *g, const struct ex_numbers *v)
 		return;
 	buf_u8(b, STATE_FORMAT);
 	buf_varint(b, g->id == AVG_FLOAT8 ? v->n : 1);
-	put_double(b, sum);
+	buf_double(b, sum);
 	if (g->id == AVG_FLOAT8)
-		put_double(b, squares);
+		buf_double(b, squares);
 }
 
 /* Adds only those doubles that are, or tie with, the extreme so far. */

@@ -1,5 +1,7 @@
 #include "expr/series/chunk.h"
 
+#include "base/float_bits.h"
+
 #include <lz4.h>
 #include <math.h>
 
@@ -36,13 +38,9 @@ static int64_t
 decimal_bits(enum cl_tag tag, int64_t digits, unsigned scale)
 {
 	double d = (double)digits / powers[scale];
-	float f = (float)d;
-	uint32_t low;
-	int64_t bits;
 
-	memcpy(&bits, &d, sizeof bits);
-	memcpy(&low, &f, sizeof low);
-	return tag == CL_TAG_REAL ? low : bits;
+	return tag == CL_TAG_REAL ? float_bits((float)d)
+				  : (int64_t)double_bits(d);
 }
 
 /* ---- encoding ---- */

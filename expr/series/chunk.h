@@ -19,6 +19,7 @@
 #ifndef EXPR_SERIES_CHUNK_H
 #define EXPR_SERIES_CHUNK_H
 
+#include "base/float_bits.h"
 #include "cluster/catalog.h"
 #include "cluster/row.h"
 
@@ -100,13 +101,8 @@ ex_chunk_find(const struct ex_chunk_column *c, uint32_t i, uint32_t *at)
 static inline double
 ex_chunk_float(enum cl_tag tag, int64_t bits)
 {
-	uint32_t low = (uint32_t)bits;
-	double d;
-	float f;
-
-	memcpy(&d, &bits, sizeof d);
-	memcpy(&f, &low, sizeof f);
-	return tag == CL_TAG_REAL ? (double)f : d;
+	return tag == CL_TAG_REAL ? (double)float_of_bits((uint32_t)bits)
+				  : double_of_bits((uint64_t)bits);
 }
 
 #endif

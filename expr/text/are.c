@@ -10,12 +10,6 @@
 static _Thread_local struct ex_are *cache[CACHE_MAX];
 static _Thread_local uint64_t tick;
 
-static void
-discard(void *arena)
-{
-	arena_free(arena);
-}
-
 static struct err *
 compile(
     struct arena *errs, struct str pattern, unsigned flags, struct ex_are **out)
@@ -26,7 +20,7 @@ compile(
 	struct guard_undo undo;
 	const char *why;
 
-	guard_undo_push(&undo, discard, a);
+	guard_undo_push(&undo, arena_free_ev, a);
 	p->arena = a;
 	p->flags = re->flags = flags;
 	why = ex_are_parse(p, pattern);

@@ -37,6 +37,7 @@ enum are_class {
 };
 
 struct are_interval {
+	/* order_u32 compares the first field. */
 	uint32_t first, last;
 };
 

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <unicode/uchar.h>
 
+#include "base/order.h"
 #include "expr/text/are_int.h"
 #include "expr/text/text_int.h"
 #include "expr/text/utf8_ctype.h"
@@ -217,21 +218,13 @@ add_cases(struct arena *a, struct are_set *s, unsigned flags)
 	}
 }
 
-static int
-by_first(const void *x, const void *y)
-{
-	const struct are_interval *p = x, *q = y;
-
-	return p->first < q->first ? -1 : p->first > q->first;
-}
-
 static void
 merge_intervals(struct are_set *s)
 {
 	uint32_t n = 0;
 
 	if (s->n > 1)
-		qsort(s->intervals, s->n, sizeof *s->intervals, by_first);
+		qsort(s->intervals, s->n, sizeof *s->intervals, order_u32);
 	for (uint32_t i = 0; i < s->n; i++) {
 		struct are_interval next = s->intervals[i];
 

@@ -1,5 +1,7 @@
 #include "expr/text/charset.h"
 
+#include "base/ascii.h"
+
 #include <unicode/ucnv.h>
 
 #include "base/guard.h"
@@ -75,7 +77,7 @@ plain_name(struct str name, char plain[NAME_MAX_BYTES])
 
 		if (c >= 'A' && c <= 'Z')
 			c = (char)(c - 'A' + 'a');
-		if ((c >= 'a' && c <= 'z') || (c >= '0' && c <= '9'))
+		if ((c >= 'a' && c <= 'z') || ascii_is_digit(c))
 			plain[n++] = c;
 	}
 	return str_of(plain, n);
@@ -142,7 +144,7 @@ char_length(enum ex_charset_form form, struct str s)
 	case EX_FORM_SJIS:
 		return c >= 0xa1 && c <= 0xdf ? 1 : 2;
 	case EX_FORM_GB18030:
-		return s.len > 1 && s.p[1] >= '0' && s.p[1] <= '9' ? 4 : 2;
+		return s.len > 1 && ascii_is_digit(s.p[1]) ? 4 : 2;
 	default:
 		return 2;
 	}

@@ -1,22 +1,18 @@
 /* Putting text together: concatenation of any values, format(), quoting. */
+#include "base/ascii.h"
 #include "base/guard.h"
+#include "base/guard_copy.h"
 #include "expr/domain.h"
 #include "expr/fold.h"
 #include "expr/func_int.h"
 #include "expr/property.h"
 #include "expr/text/text_int.h"
 
-static const struct ex_env *
-env_of(const struct ex_ctx *ctx)
-{
-	return ctx->env ? ctx->env : &ex_env_default;
-}
-
 static void
 put(const struct ex_ctx *ctx, struct buf *b, struct val v)
 {
 	if (!v.null)
-		ex_out(b, env_of(ctx), v);
+		ex_out(b, ex_env_of(ctx), v);
 }
 
 /* text || anything, anything || text. */
@@ -92,13 +88,12 @@ is_keyword(struct str s)
 static bool
 is_plain_ident(struct str s)
 {
-	if (!s.len || (s.p[0] >= '0' && s.p[0] <= '9'))
+	if (!s.len || ascii_is_digit(s.p[0]))
 		return false;
 	for (size_t i = 0; i < s.len; i++) {
 		char c = s.p[i];
 
-		if (!((c >= 'a' && c <= 'z') || c == '_' ||
-			(c >= '0' && c <= '9')))
+		if (!((c >= 'a' && c <= 'z') || c == '_' || ascii_is_digit(c)))
 			return false;
 	}
 	return !is_keyword(s);
@@ -113,18 +108,10 @@ ex_put_ident(struct buf *b, struct str s)
 void
 ex_quote_ident(struct buf *b, struct str s, bool always)
 {
-	if (!always && is_plain_ident(s)) {
+	if (!always && is_plain_ident(s))
 		buf_str(b, s);
-		return;
-	}
-	buf_u8(b, '"');
-	for (size_t i = 0; i < s.len; i++) {
-		guard_poll();
-		if (s.p[i] == '"')
-			buf_u8(b, '"');
-		buf_u8(b, (uint8_t)s.p[i]);
-	}
-	buf_u8(b, '"');
+	else
+		guard_quoted(b, s, '"', '"');
 }
 
 static void
@@ -158,7 +145,7 @@ BODY(quote_ident)
 
 	UNUSED(n);
 	buf_init(&b, ctx->arena);
-	ex_quote_ident(&b, args[0].u.s, env_of(ctx)->quote_all);
+	ex_quote_ident(&b, args[0].u.s, ex_env_of(ctx)->quote_all);
 	TRY(ex_room(ctx, b.len));
 	ex_set_str(out, buf_view(&b));
 	return NULL;
@@ -211,7 +198,7 @@ get_number(const struct ex_ctx *ctx, struct str *s, bool *found, int64_t *out)
 {
 	*found = false;
 	*out = 0;
-	while (s->len && s->p[0] >= '0' && s->p[0] <= '9') {
+	while (s->len && ascii_is_digit(s->p[0])) {
 		*out = *out * 10 + (s->p[0] - '0');
 		*found = true;
 		if (*out > INT32_MAX)
@@ -312,8 +299,8 @@ width_from(const struct ex_ctx *ctx, struct val v, struct spec *k)
 	if (v.type == EX_INT4 || v.type == EX_INT2)
 		k->width = v.u.i;
 	else {
-		TRY(ex_in(
-		    ctx->arena, env_of(ctx), EX_INT4, -1, text_of(ctx, v), &w));
+		TRY(ex_in(ctx->arena, ex_env_of(ctx), EX_INT4, -1,
+		    text_of(ctx, v), &w));
 		k->width = w.u.i;
 	}
 	if (k->width < 0) {
@@ -339,7 +326,8 @@ put_formatted(
 		if (k->conversion == 'L')
 			buf_str(&piece, STR("NULL"));
 	} else if (k->conversion == 'I') {
-		ex_quote_ident(&piece, text_of(ctx, v), env_of(ctx)->quote_all);
+		ex_quote_ident(
+		    &piece, text_of(ctx, v), ex_env_of(ctx)->quote_all);
 	} else if (k->conversion == 'L') {
 		put_literal(&piece, text_of(ctx, v));
 	} else {

@@ -3,6 +3,7 @@
  * Indexes from before feature level 3 hold entries that were computed with
  * PCRE2's matching rules. Their function ids keep those rules, so that a write
  * finds the entry that it must remove. SQL resolves to func_regexp.c. */
+#include "base/ascii.h"
 #include "base/guard.h"
 #include "expr/func_int.h"
 #include "expr/text/regex.h"
@@ -433,7 +434,7 @@ BODY(regexp_replace)
 	if (n > 3) {
 		struct str f = args[3].u.s;
 
-		if (f.len && f.p[0] >= '0' && f.p[0] <= '9')
+		if (f.len && ascii_is_digit(f.p[0]))
 			return err_hint(
 			    ERR(ctx->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 				"invalid regular expression option: \"%.*s\"",

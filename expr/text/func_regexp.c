@@ -1,5 +1,6 @@
 /* The SQL functions and operators on regular expressions that return a single
  * value, and SIMILAR TO. */
+#include "base/ascii.h"
 #include "base/guard.h"
 #include "expr/text/regexp_int.h"
 #include "expr/text/text_int.h"
@@ -301,8 +302,7 @@ BODY(regexp_replace)
 	bool global;
 
 	TRY(o.err);
-	if (!positioned && letters.len && letters.p[0] >= '0' &&
-	    letters.p[0] <= '9')
+	if (!positioned && letters.len && ascii_is_digit(letters.p[0]))
 		return err_hint(bad_option(ctx, letters),
 		    "If you meant to use regexp_replace() with a start "
 		    "parameter, cast the fourth argument to integer "

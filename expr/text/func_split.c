@@ -1,5 +1,6 @@
 /* Functions that cut a text into pieces and return them as an array or as rows.
  * All pieces are found at once, so no pattern stays open between rows. */
+#include "base/ascii.h"
 #include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/text/regexp_int.h"
@@ -144,7 +145,7 @@ is_name_char(char c, bool first)
 {
 	c = ex_lower(c);
 	return (c >= 'a' && c <= 'z') || c == '_' || (c & 0x80) ||
-	       (!first && ((c >= '0' && c <= '9') || c == '$'));
+	       (!first && (ascii_is_digit(c) || c == '$'));
 }
 
 /* Takes a name off *s. Returns NULL, or why there is none ("" for no reason

@@ -1,5 +1,6 @@
 /* Text: cutting, padding, searching, case.  Case mapping follows the default
  * collation C: ASCII only, as PostgreSQL's does there. */
+#include "base/ascii.h"
 #include "base/guard.h"
 #include "base/guard_copy.h"
 #include "expr/func_int.h"
@@ -89,7 +90,7 @@ static bool
 is_alnum(char c)
 {
 	c = ex_lower(c);
-	return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9');
+	return (c >= 'a' && c <= 'z') || ascii_is_digit(c);
 }
 
 BODY(text_initcap)

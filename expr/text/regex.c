@@ -1,5 +1,7 @@
 #include "expr/text/regex.h"
 
+#include "base/ascii.h"
+
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
@@ -191,7 +193,7 @@ quantifier(struct str s)
 
 	if (strchr("*+?", s.p[0]))
 		return s.p[0] ? 1 : 0;
-	if (s.p[0] != '{' || s.len < 2 || s.p[1] < '0' || s.p[1] > '9')
+	if (s.p[0] != '{' || s.len < 2 || !ascii_is_digit(s.p[1]))
 		return 0;
 	end = memchr(s.p, '}', s.len);
 	return end ? (size_t)(end - s.p) + 1 : s.len;
@@ -371,10 +373,8 @@ compile(struct arena *a, struct ex_regex *re)
 	re->text = re->pattern;
 	if (re->text.len > PATTERN_MAX)
 		return bad_pattern(a, PCRE2_ERROR_PATTERN_TOO_LARGE);
-	if (str_has_prefix(re->text, STR("***="))) {
+	if (str_take(&re->text, STR("***=")))
 		re->flags |= EX_REGEX_LITERAL;
-		re->text = str_skip(re->text, 4);
-	}
 	if (!(re->flags & EX_REGEX_LITERAL))
 		TRY(embedded_options(a, &re->text, &re->flags));
 	if (!(re->flags & EX_REGEX_LITERAL))

@@ -244,12 +244,6 @@ bpchar_key_enc(
 }
 
 static bool
-text_row_dec(struct arena *a, struct str bytes, struct val *v)
-{
-	return str_utf8(bytes, NULL) && ex_row_dec_bytes(a, bytes, v);
-}
-
-static bool
 text_key_dec(
     struct cur *c, struct cl_key_order o, struct arena *a, struct val *v)
 {
@@ -273,7 +267,7 @@ char_key_dec(
 	.out = ex_out_bytes, .send = ex_send_bytes, .row_enc = ex_row_enc_bytes
 #define TEXT_STORED                                                            \
 	.tag = CL_TAG_TEXT, .cmp = ex_cmp_bytes, .key_enc = ex_key_enc_bytes,  \
-	.key_dec = text_key_dec, .key_exact = true, .row_dec = text_row_dec
+	.key_dec = text_key_dec, .key_exact = true, .row_dec = ex_row_dec_utf8
 
 const struct ex_type ex_type_def_text = {
     .oid = EX_TEXT,
@@ -331,7 +325,7 @@ const struct ex_type ex_type_def_bpchar = {
     .key_enc = bpchar_key_enc,
     .key_dec = text_key_dec,
     .key_exact = false, /* the blanks */
-    .row_dec = text_row_dec,
+    .row_dec = ex_row_dec_utf8,
     TEXT_COMMON,
 };
 
@@ -364,7 +358,7 @@ const struct ex_type ex_type_def_unknown = {
     .in = unknown_in,
     .recv = unknown_recv,
     .cmp = ex_cmp_bytes,
-    .row_dec = text_row_dec,
+    .row_dec = ex_row_dec_utf8,
     TEXT_COMMON,
 };
 

@@ -14,15 +14,6 @@ skip_space(struct str *s)
 	return s->len < before;
 }
 
-static bool
-take(struct str *s, const char *word)
-{
-	if (!str_has_prefix(*s, str_c(word)))
-		return false;
-	*s = str_skip(*s, strlen(word));
-	return true;
-}
-
 /* Reads name="value". Returns false if the name is there without a value. */
 static bool
 take_field(struct str *from, const char *name, struct str *value)
@@ -30,13 +21,13 @@ take_field(struct str *from, const char *name, struct str *value)
 	struct str s = *from;
 	const char *end;
 
-	if (!skip_space(&s) || !take(&s, name))
+	if (!skip_space(&s) || !str_take(&s, str_c(name)))
 		return true;
 	skip_space(&s);
-	if (!take(&s, "="))
+	if (!str_take(&s, STR("=")))
 		return false;
 	skip_space(&s);
-	if (!take(&s, "'") && !take(&s, "\""))
+	if (!str_take(&s, STR("'")) && !str_take(&s, STR("\"")))
 		return false;
 	if (!(end = memchr(s.p, s.p[-1], s.len)))
 		return false;
@@ -65,7 +56,9 @@ take_fields(struct ex_xml_parts *x)
 	else if (!complete || standalone.p)
 		return "standalone accepts only 'yes' or 'no'.";
 	skip_space(s);
-	return take(s, "?>") ? NULL : "Parsing XML declaration: '?>' expected.";
+	return str_take(s, STR("?>"))
+		   ? NULL
+		   : "Parsing XML declaration: '?>' expected.";
 }
 
 /* As in <?xml-stylesheet, which is a processing instruction. */
@@ -83,7 +76,7 @@ ex_xml_split(struct str text)
 	    .standalone = EX_XML_STANDALONE_NONE, .body = text};
 	struct ex_xml_parts x = whole;
 
-	if (!take(&x.body, "<?xml") || continues_name(x.body))
+	if (!str_take(&x.body, STR("<?xml")) || continues_name(x.body))
 		return whole;
 	whole.problem = take_fields(&x);
 	return whole.problem ? whole : x;
@@ -122,7 +115,7 @@ ex_xml_output(struct buf *b, struct str text, const char *encoding)
 
 	x.encoding = str_c(encoding);
 	if (!needs_declaration(&x))
-		take(&x.body, "\n");
+		str_take(&x.body, STR("\n"));
 	ex_xml_join(b, &x);
 }
 

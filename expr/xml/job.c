@@ -288,12 +288,6 @@ decode_request(struct arena *a, struct str bytes, struct ex_xml_request *r)
 	ASSERT(cur_done(&c));
 }
 
-static void
-free_job(void *arena)
-{
-	arena_free(arena);
-}
-
 /* The cost of one step grows with the size of the document. */
 static struct xml_limits
 limits_in_place(size_t size)
@@ -369,7 +363,7 @@ ex_xml_run(struct arena *a, const struct ex_xml_request *r, struct cur *items)
 	struct guard_undo undo;
 	struct err *e;
 
-	guard_undo_push(&undo, free_job, own);
+	guard_undo_push(&undo, arena_free_ev, own);
 	e = run_request(own, encode_request(own, r), &found);
 	if (e)
 		e = err_copy(a, e);

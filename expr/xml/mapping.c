@@ -161,7 +161,7 @@ struct err *
 ex_xml_put_value(
     const struct ex_ctx *ctx, struct buf *b, struct val v, bool escape)
 {
-	const struct ex_env *env = ctx->env ? ctx->env : &ex_env_default;
+	const struct ex_env *env = ex_env_of(ctx);
 	struct buf text;
 
 	if (ex_type_elem(v.type)) {

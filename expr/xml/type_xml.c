@@ -79,12 +79,6 @@ xml_out(struct buf *b, const struct ex_env *env, struct val v)
 	xml_send(b, v);
 }
 
-static bool
-xml_row_dec(struct arena *a, struct str bytes, struct val *v)
-{
-	return str_utf8(bytes, NULL) && ex_row_dec_bytes(a, bytes, v);
-}
-
 /* ---- well-formedness ---- */
 
 BODY(from_text)
@@ -239,7 +233,7 @@ static const struct ex_type xml = {.oid = EX_XML,
     .recv = xml_recv,
     .send = xml_send,
     .row_enc = ex_row_enc_bytes,
-    .row_dec = xml_row_dec};
+    .row_dec = ex_row_dec_utf8};
 
 static const struct ex_type *const types[] = {&xml};
 static const struct ex_func funcs[] = {

@@ -2,6 +2,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/float_bits.h"
 #include "expr/extension/cube/cube.h"
 
 #define POINT_FLAG 0x80000000u
@@ -28,20 +29,11 @@ ex_cube_is_point(struct val v)
 }
 
 static double
-double_of(uint64_t bits)
-{
-	double d;
-
-	memcpy(&d, &bits, sizeof d);
-	return d;
-}
-
-static double
 number_at(struct val v, size_t i)
 {
 	struct cur c = cur_of(str_skip(v.u.s, 4 + 8 * i));
 
-	return double_of(cur_be64(&c));
+	return double_of_bits(cur_be64(&c));
 }
 
 struct cube_side
@@ -62,7 +54,7 @@ ex_cube_rank(double d)
 
 	if (isnan(d) || d == 0)
 		return d == 0 ? SIGN_BIT : UINT64_MAX;
-	memcpy(&bits, &d, sizeof bits);
+	bits = double_bits(d);
 	return bits & SIGN_BIT ? ~bits : bits | SIGN_BIT;
 }
 
@@ -356,7 +348,7 @@ ex_cube_key_dec(
 			    &sides[i < END_OF_BOUNDS ? i : UINT8_MAX - i];
 			uint64_t rank = cur_be64(&bounds);
 
-			*(upper ? &s->to : &s->from) = double_of(
+			*(upper ? &s->to : &s->from) = double_of_bits(
 			    rank & SIGN_BIT ? rank ^ SIGN_BIT : ~rank);
 		}
 	i = cur_u8(&bounds);

@@ -156,12 +156,6 @@ SET_OF(pair_set, KEYS | VALUES);
 
 /* ---- records ---- */
 
-static const struct ex_env *
-env_of(const struct ex_ctx *ctx)
-{
-	return ctx->env ? ctx->env : &ex_env_default;
-}
-
 /* A NULL record has its type's fields, which are all NULL. */
 static struct err *
 open_record(struct arena *a, struct val v, struct ex_user_type *type,
@@ -210,7 +204,7 @@ read_field(const struct ex_ctx *ctx, const struct ex_field *f, struct val text,
 	if (text.null)
 		return NULL;
 	return ex_in_field(
-	    ctx->arena, env_of(ctx), f, EX_FORMER_ARRAYS, text.u.s, out);
+	    ctx->arena, ex_env_of(ctx), f, EX_FORMER_ARRAYS, text.u.s, out);
 }
 
 BODY(populate)

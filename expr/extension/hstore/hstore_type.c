@@ -114,19 +114,6 @@ hstore_in(struct arena *a, const struct ex_env *env, struct str text,
 }
 
 static void
-put_quoted(struct buf *b, struct str s)
-{
-	buf_u8(b, '"');
-	for (size_t i = 0; i < s.len; i++) {
-		guard_poll();
-		if (s.p[i] == '"' || s.p[i] == '\\')
-			buf_u8(b, '\\');
-		buf_u8(b, (uint8_t)s.p[i]);
-	}
-	buf_u8(b, '"');
-}
-
-static void
 hstore_out(struct buf *b, const struct ex_env *env, struct val v)
 {
 	struct hs_map m = ex_hstore_open(v);
@@ -137,10 +124,10 @@ hstore_out(struct buf *b, const struct ex_env *env, struct val v)
 
 		if (i)
 			buf_str(b, STR(", "));
-		put_quoted(b, p.key);
+		guard_quoted(b, p.key, '"', '\\');
 		buf_str(b, p.value.null ? STR("=>NULL") : STR("=>"));
 		if (!p.value.null)
-			put_quoted(b, p.value.u.s);
+			guard_quoted(b, p.value.u.s, '"', '\\');
 	}
 }
 

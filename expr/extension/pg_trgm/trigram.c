@@ -1,5 +1,7 @@
 #include "expr/extension/pg_trgm/trigram.h"
 
+#include "base/order.h"
+
 #include <math.h>
 #include <stdlib.h>
 #include <unicode/uchar.h>
@@ -146,12 +148,6 @@ ex_trigrams_in_pieces(struct arena *a, struct str text,
 
 /* ---- sets ---- */
 
-static int
-by_code(const void *x, const void *y)
-{
-	return (int)*(const uint32_t *)x - (int)*(const uint32_t *)y;
-}
-
 static struct ex_trigram_set
 distinct(struct arena *a, struct ex_trigrams all)
 {
@@ -166,7 +162,7 @@ distinct(struct arena *a, struct ex_trigrams all)
 		codes[at] = all.list[i].code;
 	}
 	if (!few)
-		guard_sort(codes, all.n, sizeof *codes, by_code);
+		guard_sort(codes, all.n, sizeof *codes, order_u32);
 	for (uint32_t i = 0; i < all.n; i++)
 		if (!n || codes[n - 1] != codes[i])
 			codes[n++] = codes[i];
@@ -184,7 +180,7 @@ static uint32_t
 position(struct ex_trigram_set set, uint32_t code)
 {
 	const uint32_t *found =
-	    bsearch(&code, set.codes, set.n, sizeof code, by_code);
+	    bsearch(&code, set.codes, set.n, sizeof code, order_u32);
 
 	return found ? (uint32_t)(found - set.codes) : set.n;
 }
@@ -197,7 +193,7 @@ ex_similarity(struct ex_trigram_set x, struct ex_trigram_set y)
 	uint32_t shared = 0;
 
 	for (uint32_t i = 0, k = 0; i < x.n && k < y.n;) {
-		int order = by_code(&x.codes[i], &y.codes[k]);
+		int order = order_u32(&x.codes[i], &y.codes[k]);
 
 		shared += order == 0;
 		i += order <= 0;

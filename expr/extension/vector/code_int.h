@@ -4,6 +4,7 @@
 
 #include <endian.h>
 
+#include "base/float_bits.h"
 #include "expr/extension/vector/code.h"
 #include "expr/extension/vector/simd.h"
 
@@ -30,22 +31,16 @@ ex_code_padded(uint32_t dims)
 static inline void
 ex_code_put_float(struct buf *b, float x)
 {
-	uint32_t bits;
-
-	memcpy(&bits, &x, sizeof bits);
-	buf_le32(b, bits);
+	buf_le32(b, float_bits(x));
 }
 
 static inline float
 ex_code_float_at(struct str s, size_t at)
 {
 	uint32_t bits;
-	float x;
 
 	memcpy(&bits, s.p + at, sizeof bits);
-	bits = le32toh(bits);
-	memcpy(&x, &bits, sizeof x);
-	return x;
+	return float_of_bits(le32toh(bits));
 }
 
 /* Sets *norm, and returns the padded and rotated unit vector in the direction

@@ -2,6 +2,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/float_bits.h"
 #include "base/guard.h"
 #include "expr/extension/vector/sparse.h"
 
@@ -11,24 +12,6 @@
 #define SIGN          (1u << 31)
 
 /* ---- elements ---- */
-
-static float
-float_of(uint32_t bits)
-{
-	float x;
-
-	memcpy(&x, &bits, sizeof x);
-	return x;
-}
-
-static uint32_t
-bits_of(float x)
-{
-	uint32_t bits;
-
-	memcpy(&bits, &x, sizeof bits);
-	return bits;
-}
 
 static uint32_t
 word_at(struct str s, size_t at)
@@ -56,7 +39,7 @@ ex_sparse_get(struct val v, uint32_t i)
 	size_t at = HEAD_BYTES + (size_t)i * ELEMENT_BYTES;
 
 	return (struct ex_sparse_element){
-	    word_at(v.u.s, at), float_of(word_at(v.u.s, at + 4))};
+	    word_at(v.u.s, at), float_of_bits(word_at(v.u.s, at + 4))};
 }
 
 static struct err *
@@ -296,7 +279,7 @@ binary_in(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 	buf_le32(&b, (uint32_t)dims);
 	for (int32_t i = 0; i < n; i++) {
 		uint32_t at = cur_be32(&positions);
-		float x = float_of(cur_be32(&c));
+		float x = float_of_bits(cur_be32(&c));
 
 		if (!cur_ok(&c))
 			break;
@@ -322,7 +305,7 @@ binary_out(struct buf *b, struct val v)
 	for (uint32_t i = 0; i < n; i++)
 		buf_be32(b, ex_sparse_get(v, i).at);
 	for (uint32_t i = 0; i < n; i++)
-		buf_be32(b, bits_of(ex_sparse_get(v, i).x));
+		buf_be32(b, float_bits(ex_sparse_get(v, i).x));
 }
 
 /* ---- rows ---- */
@@ -362,8 +345,8 @@ rank_at(struct val v, uint32_t i)
 	if (i == ex_sparse_count(v))
 		return (uint64_t)(2 * ex_sparse_dims(v)) << 32;
 	e = ex_sparse_get(v, i);
-	return e.x < 0 ? (uint64_t)(2 * e.at + 1) << 32 | ~bits_of(e.x)
-		       : (uint64_t)~e.at << 32 | bits_of(e.x);
+	return e.x < 0 ? (uint64_t)(2 * e.at + 1) << 32 | ~float_bits(e.x)
+		       : (uint64_t)~e.at << 32 | float_bits(e.x);
 }
 
 static int

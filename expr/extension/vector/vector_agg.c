@@ -59,7 +59,7 @@ AGG_ENCODE(encode)
 	if (s->rows)
 		buf_varint(b, s->dims);
 	for (uint32_t i = 0; i < s->dims; i++)
-		put_double(b, s->sums[i]);
+		buf_double(b, s->sums[i]);
 	return NULL;
 }
 
@@ -74,7 +74,7 @@ AGG_COMBINE(combine)
 		return NULL;
 	TRY(begin_rows(c, s, (uint32_t)dims, rows));
 	for (uint32_t i = 0; i < s->dims && cur_ok(in); i++) {
-		double x = get_double(in);
+		double x = cur_double(in);
 
 		in->bad |= !isfinite(x);
 		if (cur_ok(in))

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/float_bits.h"
 #include "expr/extension/vector/sparse.h"
 
 #define FLOAT_EXPONENT 0x7f800000u
@@ -49,17 +50,14 @@ float_to_half(float x)
 		return sign | HALF_EXPONENT;
 	if (x < 0x1p-14f)
 		return sign | (uint32_t)rintf(x * 0x1p24f);
-	memcpy(&bits, &x, sizeof bits);
+	bits = float_bits(x);
 	return sign | ((bits + 0xfff + (bits >> 13 & 1) - (112u << 23)) >> 13);
 }
 
 static float
 from_bits(uint32_t type, uint32_t bits)
 {
-	float x;
-
-	memcpy(&x, &bits, sizeof x);
-	return type == EX_HALFVEC ? half_to_float(bits) : x;
+	return type == EX_HALFVEC ? half_to_float(bits) : float_of_bits(bits);
 }
 
 static uint32_t
@@ -117,8 +115,7 @@ ex_vec_append(struct buf *b, uint32_t type, float x)
 		    "%s not allowed in %s", isnan(x) ? "NaN" : "infinite value",
 		    name_of(type));
 	if (type != EX_HALFVEC) {
-		memcpy(&bits, &x, sizeof bits);
-		buf_le32(b, bits);
+		buf_le32(b, float_bits(x));
 		return NULL;
 	}
 	bits = float_to_half(x);

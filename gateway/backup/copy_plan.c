@@ -7,6 +7,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/catalog_link.h"
 #include "gateway/backup/changed.h"
 #include "gateway/backup/copy_catalog.h"
@@ -155,14 +156,6 @@ add_changed(struct listing *l, const struct gw_changed *found)
 	advance_comparison(l, now);
 }
 
-static int
-by_id(const void *x, const void *y)
-{
-	const struct gw_raw_table *a = x, *b = y;
-
-	return (a->id > b->id) - (a->id < b->id);
-}
-
 static void
 finish_list(struct listing *l)
 {
@@ -173,7 +166,7 @@ finish_list(struct listing *l)
 	c->tables = NEW_N(l->arena, struct gw_raw_table, map_count(l->tables));
 	for (size_t at = 0; map_next(l->tables, &at, NULL, &t);)
 		c->tables[c->n_tables++] = *(struct gw_raw_table *)t;
-	qsort(c->tables, c->n_tables, sizeof *c->tables, by_id);
+	qsort(c->tables, c->n_tables, sizeof *c->tables, order_u32);
 }
 
 /* ---- the plan ---- */

@@ -9,6 +9,7 @@
 
 #include "base/blocking.h"
 #include "base/map.h"
+#include "base/order.h"
 #include "expr/extension/extension.h"
 #include "gateway/extension/script_text.h"
 #include "gateway/worker/stmt.h"
@@ -147,12 +148,6 @@ struct listing {
 	uint32_t n, cap;
 };
 
-static int
-by_text(const void *left, const void *right)
-{
-	return str_cmp(*(const struct str *)left, *(const struct str *)right);
-}
-
 /* A missing directory is empty. */
 static struct err *
 list_directory(struct job *j, const char *path, const struct listing **out)
@@ -178,7 +173,7 @@ list_directory(struct job *j, const char *path, const struct listing **out)
 	if (l->n > ENTRIES_MAX)
 		return unreadable(j->arena, path, "it has too many files");
 	if (l->n)
-		qsort(l->names, l->n, sizeof *l->names, by_text);
+		qsort(l->names, l->n, sizeof *l->names, order_str);
 	map_put(j->listings, str_c(path), l);
 	return NULL;
 }

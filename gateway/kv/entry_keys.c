@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "cluster/entry_table.h"
 #include "cluster/key.h"
 #include "cluster/scan_hints.h"
@@ -230,12 +231,6 @@ to_plain(const struct gw_entry_keys *k, struct cl_key_range *r)
 	return start.len <= CL_KEY_MAX && end.len <= CL_KEY_MAX;
 }
 
-static int
-by_first_string(const void *x, const void *y)
-{
-	return str_cmp(*(const struct str *)x, *(const struct str *)y);
-}
-
 static bool
 convert_ranges(struct gw_entry_keys *k,
     bool (*convert)(const struct gw_entry_keys *k, struct cl_key_range *r))
@@ -251,7 +246,7 @@ convert_ranges(struct gw_entry_keys *k,
 		if (!convert(k, &to[i]))
 			return false;
 	}
-	qsort(to, n, sizeof *to, by_first_string);
+	qsort(to, n, sizeof *to, order_str);
 	r->start = to->start;
 	r->end = to[n - 1].end;
 	r->among = n > 1 ? to : NULL;
@@ -467,7 +462,7 @@ read_sorted(struct gw_entry_keys *k)
 	}
 	k->unable |= !k->ended;
 	k->ended = false;
-	qsort(k->sorted, k->n_sorted, sizeof *k->sorted, by_first_string);
+	qsort(k->sorted, k->n_sorted, sizeof *k->sorted, order_str);
 	return NULL;
 }
 

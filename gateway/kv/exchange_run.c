@@ -3,6 +3,7 @@
  * a slow node or a heavy key holds up no others. No share is tried twice. */
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "gateway/kv/exchange_int.h"
 
 #define SHARES_IN_FLIGHT 2u /* at each node */
@@ -29,15 +30,6 @@ struct stage {
 	uint32_t n_slots;
 };
 
-static int
-ascending(const void *x, const void *y)
-{
-	uint32_t i = ((const struct cl_exchange_attempt *)x)->id;
-	uint32_t k = ((const struct cl_exchange_attempt *)y)->id;
-
-	return (i > k) - (i < k);
-}
-
 static void
 describe_inputs(struct stage *g)
 {
@@ -62,7 +54,7 @@ describe_inputs(struct stage *g)
 		}
 	}
 	if (m->n_voided)
-		qsort(m->voided, m->n_voided, sizeof *m->voided, ascending);
+		qsort(m->voided, m->n_voided, sizeof *m->voided, order_u32);
 }
 
 static uint32_t

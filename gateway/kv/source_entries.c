@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "base/probe.h"
 #include "cluster/row.h"
 #include "cluster/scan_hints.h"
@@ -79,19 +80,6 @@ by_pk(const void *left, const void *right)
 	const struct gw_index_key *x = left, *y = right;
 
 	return str_cmp(x->pk, y->pk);
-}
-
-static void
-drop_repeated(struct gw_entry_scan *x)
-{
-	uint32_t kept = 0;
-
-	if (x->n > 1)
-		qsort(x->list, x->n, sizeof *x->list, by_pk);
-	for (uint32_t i = 0; i < x->n; i++)
-		if (!kept || by_pk(&x->list[kept - 1], &x->list[i]))
-			x->list[kept++] = x->list[i];
-	x->n = kept;
 }
 
 /* The search for children reads the newest rows, with their parents locked. If

@@ -5,6 +5,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/kv/assumed_draw.h"
@@ -900,13 +901,6 @@ struct placed {
 	size_t at;
 };
 
-static int
-by_key(const void *x, const void *y)
-{
-	return str_cmp(
-	    ((const struct placed *)x)->key, ((const struct placed *)y)->key);
-}
-
 /* Rows come from the nodes in any order, which must not be that of locks. */
 static struct gw_get
 sorted(const struct gw_get *g, struct placed *order)
@@ -916,7 +910,7 @@ sorted(const struct gw_get *g, struct placed *order)
 
 	for (size_t i = 0; i < g->n; i++)
 		order[i] = (struct placed){g->keys[i], i};
-	qsort(order, g->n, sizeof *order, by_key);
+	qsort(order, g->n, sizeof *order, order_str);
 	for (size_t i = 0; i < g->n; i++)
 		keys[i] = order[i].key;
 	s.keys = keys;

@@ -3,14 +3,9 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/order.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/source_series.h"
-
-static int
-by_bytes(const void *x, const void *y)
-{
-	return str_cmp(*(const struct str *)x, *(const struct str *)y);
-}
 
 /* Adds the rows of n sorted keys to `rows`, by key. */
 static struct err *
@@ -63,7 +58,7 @@ gw_series_get(struct sql_source *s, struct arena *a,
 	if (!n)
 		return NULL;
 	sorted = arena_dup(a, keys, n * sizeof *keys);
-	qsort(sorted, n, sizeof *sorted, by_bytes);
+	qsort(sorted, n, sizeof *sorted, order_str);
 	for (size_t i = 0; i < n; i += CL_RANGES_MAX)
 		TRY(scan_keys(s, a, what, sorted + i,
 		    n - i < CL_RANGES_MAX ? n - i : CL_RANGES_MAX, got));

@@ -4,6 +4,7 @@
  * nodes. */
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "gateway/kv/scan_int.h"
 
 #define SMALL_ROWS 1000u
@@ -26,20 +27,12 @@ may_be_small(const struct sql_scan *sc, uint32_t *n)
 	return *n <= SMALL_ROWS;
 }
 
-static int
-by_order(const void *left, const void *right)
-{
-	const struct small_row *x = left, *y = right;
-
-	return str_cmp(x->order, y->order);
-}
-
 /* The rows of one node usually arrive in order. */
 static bool
 is_sorted(const struct small_row *rows, uint32_t n)
 {
 	for (uint32_t i = 1; i < n; i++)
-		if (by_order(&rows[i - 1], &rows[i]) > 0)
+		if (order_str(&rows[i - 1], &rows[i]) > 0)
 			return false;
 	return true;
 }
@@ -60,7 +53,7 @@ sort_rows(struct sql_scan *sc, uint32_t n)
 		}
 	}
 	if (!is_sorted(sc->small, n))
-		qsort(sc->small, n, sizeof *sc->small, by_order);
+		qsort(sc->small, n, sizeof *sc->small, order_str);
 	sc->size = SIZE_SMALL;
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/chunk.h"
 #include "expr/key_prefix.h"
 #include "gateway/kv/scan_int.h"
@@ -20,21 +21,13 @@
 /* A plain scan returns key order until a node has sent so many bytes. */
 #define IN_ORDER_BYTES (1u << 20)
 
-static int
-by_start(const void *left, const void *right)
-{
-	const struct cl_key_range *x = left, *y = right;
-
-	return str_cmp(x->start, y->start);
-}
-
 /* Sorts the ranges, and merges those that overlap. */
 static void
 want_union(struct sql_scan *sc, struct cl_key_range *r, uint32_t n)
 {
 	struct cl_key_range *last = r;
 
-	qsort(r, n, sizeof *r, by_start);
+	qsort(r, n, sizeof *r, order_str);
 	for (uint32_t i = 1; i < n && last->end.len; i++)
 		if (str_cmp(r[i].start, last->end) > 0)
 			*++last = r[i];

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "base/order.h"
 #include "gateway/kv/propose.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/renewal.h"
@@ -82,12 +83,6 @@ static uint64_t
 now_us(const struct gw_object_locks *l)
 {
 	return world_mono_us(l->worker->world);
-}
-
-static uint64_t
-earlier(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
 }
 
 struct gw_object_locks *
@@ -255,7 +250,7 @@ build_request(
 	if (!r->nowait)
 		m->wait_us =
 		    r->timeout_at_us > now
-			? earlier(r->timeout_at_us - now, CL_LOCK_RENEW_US)
+			? u64_min(r->timeout_at_us - now, CL_LOCK_RENEW_US)
 			: 1;
 }
 
@@ -265,7 +260,7 @@ static uint64_t
 within_lease(const struct gw_object_locks *l, uint64_t until_us)
 {
 	return l->n_leased && l->trusted_us > now_us(l)
-		   ? earlier(until_us, l->trusted_us)
+		   ? u64_min(until_us, l->trusted_us)
 		   : until_us;
 }
 
@@ -483,7 +478,7 @@ await_outcome(struct gw_stmt *s, struct arena *a, struct gw_object_locks *l)
 			return optional ? NULL
 					: gw_stmt_unreached(s, a, l->why);
 		(void)cond_wait(&l->answered,
-		    earlier(l->answered_us + patience, s->end_us));
+		    u64_min(l->answered_us + patience, s->end_us));
 	}
 	gw_stmt_progress(s);
 	return NULL;

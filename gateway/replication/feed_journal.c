@@ -4,6 +4,7 @@
  * it in the order of their keys, so that the last one has the stamp itself. */
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "cluster/hierarchy.h"
 #include "cluster/journal.h"
 #include "cluster/row.h"
@@ -391,20 +392,12 @@ send_record(struct reader *r)
 
 /* ---- the interval ---- */
 
-static int
-by_stamp(const void *left, const void *right)
-{
-	const cl_stamp *x = left, *y = right;
-
-	return (*x > *y) - (*x < *y);
-}
-
 static void
 sort_commits(void *arg)
 {
 	struct gw_feed_pass *p = arg;
 
-	qsort(p->commits, p->n_commits, sizeof *p->commits, by_stamp);
+	qsort(p->commits, p->n_commits, sizeof *p->commits, order_u64);
 }
 
 /* Of the next record. If a stamp has too many, the first ones share an LSN. */

@@ -9,6 +9,7 @@
 #include <xxhash.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "gateway/replication/feed_int.h"
 
 #define WAITING_BYTES (32u << 20)
@@ -80,14 +81,6 @@ gw_feed_note_update(
 	}
 }
 
-static int
-by_value(const void *left, const void *right)
-{
-	uint64_t x = *(const uint64_t *)left, y = *(const uint64_t *)right;
-
-	return (x > y) - (x < y);
-}
-
 /* ---- updates that wait ---- */
 
 static struct err *
@@ -125,7 +118,7 @@ take_update(struct sender *s, const struct gw_feed_change *c)
 	for (uint32_t i = 0; i < n; i++) {
 		compare_value(s->row, c, i, &given[i], &taken[i]);
 		waits |= bsearch(&taken[i], p->vacated, p->n_vacated,
-			     sizeof *taken, by_value) != NULL;
+			     sizeof *taken, order_u64) != NULL;
 	}
 	if (!waits)
 		return send_row(s, c);
@@ -236,7 +229,7 @@ gw_feed_send(struct gw_feed_pass *p)
 	bool more;
 
 	if (p->n_vacated)
-		qsort(p->vacated, p->n_vacated, sizeof *p->vacated, by_value);
+		qsort(p->vacated, p->n_vacated, sizeof *p->vacated, order_u64);
 	TRY(gw_feed_next(p, p->changes, &phase, &c, &more));
 	while (more && !f->enough) {
 		ASSERT(c.stamp > f->position && c.stamp <= p->copy.until);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/order.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/definition.h"
 #include "cluster/oid.h"
@@ -211,14 +212,8 @@ by_kind_and_id(const void *left, const void *right)
 uint32_t
 gw_sort_objects(const struct cl_object **objects, uint32_t n)
 {
-	uint32_t kept = 0;
-
-	if (n)
-		qsort(objects, n, sizeof(struct cl_object *), by_kind_and_id);
-	for (uint32_t i = 0; i < n; i++)
-		if (!kept || by_kind_and_id(&objects[kept - 1], &objects[i]))
-			objects[kept++] = objects[i];
-	return kept;
+	return (uint32_t)order_distinct(
+	    objects, n, sizeof(struct cl_object *), by_kind_and_id);
 }
 
 /* ---- new objects ---- */

@@ -1,6 +1,7 @@
 #include "gateway/schema/lock_users.h"
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
 #include "gateway/lock/objlocks.h"
@@ -61,7 +62,7 @@ await_notes(const struct gw_user_wait *w, uint64_t limit_us)
 	    .relations = w->relations,
 	    .n_relations = w->n < CL_RELATIONS_MAX ? w->n : CL_RELATIONS_MAX};
 
-	qsort(w->relations, w->n, sizeof *w->relations, gw_uses_by_oid);
+	qsort(w->relations, w->n, sizeof *w->relations, order_u32);
 	for (unsigned tries = 1;; tries++) {
 		uint64_t until_us = s->deadline_us + CL_RELAY_SILENT_US;
 		const struct cl_relay_sent *sent;

@@ -1,6 +1,7 @@
 #include "gateway/schema/users.h"
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
@@ -30,12 +31,6 @@
 #define IDLE_RENEWALS  2u
 #define BLOCKERS_BYTES 1024u /* as in lock_info */
 
-static uint64_t
-least(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 /* With the id of a witness, the letter goes to the gateways of that one. */
 static const struct cl_relay_sent *
 send_letter(struct gw_worker *w, struct arena *a, uint32_t witness,
@@ -49,7 +44,7 @@ send_letter(struct gw_worker *w, struct arena *a, uint32_t witness,
 	if (!witness)
 		return gw_relay_send(w->relay, a, &letter);
 	letter.deadline_us =
-	    least(deadline_us, world_mono_us(w->world) + WITNESS_US);
+	    u64_min(deadline_us, world_mono_us(w->world) + WITNESS_US);
 	return gw_relay_send_to_witness(w->relay, a, witness, &letter);
 }
 
@@ -72,21 +67,13 @@ pids_of(struct arena *a, const struct map *sessions)
 	return buf_view(&pids);
 }
 
-int
-gw_uses_by_oid(const void *x, const void *y)
-{
-	const struct cl_relation_uses *a = x, *b = y;
-
-	return (a->oid > b->oid) - (a->oid < b->oid);
-}
-
 /* Sorts the list, and returns its length without repetitions. */
 static uint32_t
 merge_by_oid(struct cl_relation_uses *all, uint32_t count)
 {
 	uint32_t n = count > 0;
 
-	qsort(all, count, sizeof *all, gw_uses_by_oid);
+	qsort(all, count, sizeof *all, order_u32);
 	for (uint32_t i = 1; i < count; i++)
 		if (all[i].oid == all[n - 1].oid)
 			all[n - 1].uses |= all[i].uses;
@@ -215,7 +202,7 @@ send_briefly(const struct gw_user_wait *w, const struct cl_users_get *m)
 	struct gw_stmt *s = w->stmt;
 	const struct cl_relay_sent *sent =
 	    send_letter(s->worker, w->arena, 0, m,
-		least(s->end_us,
+		u64_min(s->end_us,
 		    world_mono_us(s->worker->world) +
 			(w->answer_us ? w->answer_us : CL_CATALOG_LEASE_US)));
 
@@ -476,7 +463,7 @@ search_graph(struct round *r, struct arena *a)
 	bool fails = resolve_cycles(r, a);
 	uint64_t now = now_us(r->w);
 
-	r->search_us = now + least(now - r->begun_us, SEARCH_MAX_US);
+	r->search_us = now + u64_min(now - r->begun_us, SEARCH_MAX_US);
 	if (!fails)
 		r->cycle_us = 0;
 	else if (!r->cycle_us)
@@ -503,9 +490,10 @@ ask_workers(struct round *r, struct arena *a, bool *drained)
 	/* A silent worker delays the answer. That counts as a lock wait only
 	 * after a time in which every other worker answers. */
 	sent = send_letter(s->worker, a, w->witness, &r->letter,
-	    least(least(s->end_us, s->deadline_us + CL_RELAY_SILENT_US),
-		least(w->until_us, least(w->timeout_at_us, WORLD_FOREVER / 2) +
-				       CL_CATALOG_LEASE_US)));
+	    u64_min(u64_min(s->end_us, s->deadline_us + CL_RELAY_SILENT_US),
+		u64_min(
+		    w->until_us, u64_min(w->timeout_at_us, WORLD_FOREVER / 2) +
+				     CL_CATALOG_LEASE_US)));
 	r->admitted.len = 0;
 	if (sent)
 		take_answers(r, a, sent);
@@ -538,9 +526,10 @@ poll_users(struct round *r, bool *drained)
 			continue;
 		}
 		pause =
-		    least(POLL_MIN_US + (now - r->begun_us) / 8, POLL_MAX_US);
+		    u64_min(POLL_MIN_US + (now - r->begun_us) / 8, POLL_MAX_US);
 		(void)fiber_sleep(w->stmt->worker->world,
-		    least(least(now + pause, r->until_us), w->timeout_at_us));
+		    u64_min(
+			u64_min(now + pause, r->until_us), w->timeout_at_us));
 	}
 }
 
@@ -555,7 +544,7 @@ run_round(struct waiting *w, const struct cl_users_get *letter,
 	struct round r = {.w = w,
 	    .arena = a,
 	    .letter = *letter,
-	    .until_us = least(until_us, w->until_us),
+	    .until_us = u64_min(until_us, w->until_us),
 	    .overtaken = map_new(a),
 	    .shown = {{.mode = GW_USER_WAIT_MODE},
 		{.mode = GW_CHANGE_WAIT_MODE}},
@@ -697,7 +686,7 @@ gw_users_ask_all(struct gw_user_wait *what, bool *any)
 	TRY(begin_waiting(&w, what));
 	gw_stmt_progress(s);
 	sent = send_letter(s->worker, what->arena, 0, &w.letter,
-	    least(s->end_us, s->deadline_us + CL_RELAY_SILENT_US));
+	    u64_min(s->end_us, s->deadline_us + CL_RELAY_SILENT_US));
 	if (!sent)
 		return gw_relay_unreached(s, what->arena);
 	gw_stmt_progress(s);
@@ -831,7 +820,7 @@ try_at_once(struct waiting w, struct gw_gate **out, uint32_t *busy)
 		if (!drained)
 			return NULL;
 	}
-	w.until_us = least(w.until_us, now_us(&w) + AT_ONCE_US);
+	w.until_us = u64_min(w.until_us, now_us(&w) + AT_ONCE_US);
 	e = close_gate(&w, 0, out, &drained);
 	return end_attempt(&w, e, drained, PAUSE_US, out, busy);
 }
@@ -871,7 +860,7 @@ gw_users_exclude(struct gw_user_wait *what, struct gw_gate **out)
 		if (!pause_us)
 			pause_us = PAUSE_US;
 		else if (!mutate("pause_never_grows"))
-			pause_us = least(2 * pause_us, WORLD_FOREVER / 4);
+			pause_us = u64_min(2 * pause_us, WORLD_FOREVER / 4);
 	}
 	return NULL;
 }

@@ -83,6 +83,5 @@ uint32_t gw_gate_each_redefined(const struct gw_gate *g, size_t *at);
  * clears *g, which may be NULL already. Does not yield. */
 void gw_gate_open(struct gw_gate **g);
 /* For sorting struct cl_relation_uses. */
-int gw_uses_by_oid(const void *x, const void *y);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/order.h"
 #include "base/tls.h"
 #include "base/utf8.h"
 #include "cluster/roles.h"
@@ -586,14 +587,6 @@ add_pages(struct gw_session *s, struct arena *a, struct cl_sessions_get get,
 	}
 }
 
-static int
-by_pid(const void *x, const void *y)
-{
-	const struct cl_session_info *a = x, *b = y;
-
-	return (a->pid > b->pid) - (a->pid < b->pid);
-}
-
 struct err *
 gw_activity_list(struct gw_session *s, struct arena *a, uint32_t database,
     uint32_t pid, struct gw_sessions *out)
@@ -607,7 +600,7 @@ gw_activity_list(struct gw_session *s, struct arena *a, uint32_t database,
 	for (uint32_t i = 0; i < sent->n_answers; i++)
 		TRY(add_pages(s, a, get, &sent->answers[i], out));
 	if (out->n)
-		qsort(out->items, out->n, sizeof *out->items, by_pid);
+		qsort(out->items, out->n, sizeof *out->items, order_u32);
 	return NULL;
 }
 

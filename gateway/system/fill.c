@@ -1,6 +1,7 @@
 /* Makes the rows of a system relation. */
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "cluster/catalog_link.h"
 #include "expr/array/array.h"
 #include "expr/scalar/system_types.h"
@@ -238,19 +239,11 @@ blank_row(struct arena *a, const struct gw_system *s)
 
 /* ---- schemas ---- */
 
-static int
-by_id(const void *left, const void *right)
-{
-	uint32_t x = *(const uint32_t *)left, y = *(const uint32_t *)right;
-
-	return (x > y) - (x < y);
-}
-
 bool
 gw_wants_schema(const struct gw_fill *f, uint32_t schema)
 {
-	return !f->schemas ||
-	       bsearch(&schema, f->schemas, f->n_schemas, sizeof schema, by_id);
+	return !f->schemas || bsearch(&schema, f->schemas, f->n_schemas,
+				  sizeof schema, order_u32);
 }
 
 /* Sets f->schemas. The present search path counts beside that of the snapshot,
@@ -279,7 +272,7 @@ find_schemas(struct gw_fill *f, const struct sql_env *present)
 	for (uint32_t i = 0; on_path && i < 2; i++)
 		for (uint32_t k = 0; k < paths[i].n; k++)
 			ids[f->n_schemas++] = sql_schema_at(&paths[i], k);
-	qsort(ids, f->n_schemas, sizeof *ids, by_id);
+	qsort(ids, f->n_schemas, sizeof *ids, order_u32);
 	f->schemas = ids;
 }
 

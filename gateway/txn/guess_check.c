@@ -2,6 +2,7 @@
 #include "gateway/txn/guess_int.h"
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "expr/table.h"
@@ -221,17 +222,8 @@ scan(struct gw_guesses *g, struct gw_stmt *s, const struct sql_scan_req *what,
 static uint32_t
 rank(const struct scanned *all, struct str key)
 {
-	uint32_t low = 0, high = all->n;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (str_cmp(all->rows[middle].order, key) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return order_rank(
+	    &key, all->rows, all->n, sizeof *all->rows, order_str);
 }
 
 /* Gives the range its part of the rows, and returns whether it had the same. */

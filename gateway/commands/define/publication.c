@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "cluster/catalog_link.h"
 #include "cluster/definition.h"
 #include "cluster/hierarchy.h"
@@ -201,14 +202,6 @@ find_schema(struct command *c, const struct sql_published *x)
 
 /* ---- entries ---- */
 
-static int
-by_id(const void *left, const void *right)
-{
-	uint32_t x = *(const uint32_t *)left, y = *(const uint32_t *)right;
-
-	return (x > y) - (x < y);
-}
-
 static struct err *
 define_columns(struct arena *a, const struct cl_table *t,
     const struct sql_published *x, struct cl_publication_entry *e)
@@ -235,7 +228,7 @@ define_columns(struct arena *a, const struct cl_table *t,
 			    name);
 		ids[i] = c->id;
 	}
-	qsort(ids, x->n_columns, sizeof *ids, by_id);
+	qsort(ids, x->n_columns, sizeof *ids, order_u32);
 	e->columns = ids;
 	e->n_columns = x->n_columns;
 	return NULL;

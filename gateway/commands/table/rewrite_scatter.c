@@ -3,6 +3,7 @@
  */
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "expr/table.h"
 #include "gateway/analyze/sample_keys.h"
 #include "gateway/commands/table/rewrite_int.h"
@@ -80,12 +81,6 @@ add_row(struct sample *s, struct arena *a, struct sql_source *source,
 	return NULL;
 }
 
-static int
-by_key(const void *left, const void *right)
-{
-	return str_cmp(*(const struct str *)left, *(const struct str *)right);
-}
-
 /* Returns the scattered bytes of an average row; 0 without a sample. */
 static uint64_t
 scattered_bytes(struct sample *s, struct gw_stmt *stmt)
@@ -100,7 +95,7 @@ scattered_bytes(struct sample *s, struct gw_stmt *stmt)
 
 	if (gw_sample_keys(stmt, s->arena, from, &keys, &n) || n < SAMPLE_ROWS)
 		return 0;
-	qsort(keys, n, sizeof *keys, by_key);
+	qsort(keys, n, sizeof *keys, order_str);
 	for (uint32_t i = 0; i < SAMPLE_ROWS; i++) {
 		arena_reset(scratch);
 		gw_stmt_progress(stmt);

@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "cluster/backup/layout.h"
 #include "cluster/shard_walk.h"
 #include "cluster/transfer.h"
@@ -69,12 +70,6 @@ sample_shard(struct sample *s, struct cl_key_range keys)
 	return e;
 }
 
-static int
-by_bytes(const void *left, const void *right)
-{
-	return str_cmp(*(const struct str *)left, *(const struct str *)right);
-}
-
 /* An expression that only a gateway can evaluate may have effects. */
 static struct err *
 take_sample(
@@ -95,7 +90,7 @@ take_sample(
 		TRY(sample_shard(&s, cl_shard_keys(m, i)));
 	}
 	if (s.n)
-		qsort(s.keys, s.n, sizeof *s.keys, by_bytes);
+		qsort(s.keys, s.n, sizeof *s.keys, order_str);
 	r->sampled = true;
 	r->sample = s.keys;
 	r->n_sample = s.n;
@@ -223,7 +218,7 @@ sample_hashed(struct gw_change *ch, struct gw_rewrite *r)
 			if (keys[i].len <= CL_SHARD_BOUND_MAX)
 				kept[r->n_sample++] =
 				    arena_str(r->arena, keys[i]);
-		qsort(kept, r->n_sample, sizeof *kept, by_bytes);
+		qsort(kept, r->n_sample, sizeof *kept, order_str);
 	}
 	arena_free(a);
 	gw_stmt_progress(ch->stmt);

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/order.h"
 #include "expr/outcome_row.h"
 #include "gateway/system/skaidb/facts.h"
 
@@ -127,20 +128,12 @@ fetch_rest(struct gw_stmt *s, struct arena *a, uint32_t member,
 	return true;
 }
 
-static int
-by_table(const void *x, const void *y)
-{
-	const struct gw_table_count *a = x, *b = y;
-
-	return (a->table > b->table) - (a->table < b->table);
-}
-
 struct gw_table_count
 gw_counts_find(const struct gw_table_count *counts, uint32_t n, uint32_t table)
 {
 	const struct gw_table_count none = {.table = table};
 	const struct gw_table_count *found =
-	    n ? bsearch(&none, counts, n, sizeof none, by_table) : NULL;
+	    n ? bsearch(&none, counts, n, sizeof none, order_u32) : NULL;
 
 	return found ? *found : none;
 }
@@ -179,7 +172,7 @@ ask(struct gw_stmt *s, struct arena *a, uint32_t table, uint64_t deadline_us,
 	}
 	count_once(s, &sums, heard, n_heard);
 	if (sums.n)
-		qsort(sums.items, sums.n, sizeof *sums.items, by_table);
+		qsort(sums.items, sums.n, sizeof *sums.items, order_u32);
 	*counts = sums.items;
 	*n = sums.n;
 	return NULL;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/order.h"
 #include "cluster/privilege.h"
 #include "cluster/report_limits.h"
 #include "gateway/kv/source_int.h"
@@ -61,14 +62,6 @@ take(void *arg, uint32_t member, const void *answer, void *next)
 	return page->more;
 }
 
-static int
-by_key(const void *x, const void *y)
-{
-	const struct cl_key_lock *a = x, *b = y;
-
-	return str_cmp(a->key, b->key);
-}
-
 /* A key may be locked by a block, and by a transaction: both come apart. */
 static void
 merge(struct locks *l)
@@ -76,7 +69,7 @@ merge(struct locks *l)
 	uint32_t n = 0;
 
 	if (l->n)
-		qsort(l->items, l->n, sizeof *l->items, by_key);
+		qsort(l->items, l->n, sizeof *l->items, order_str);
 	for (uint32_t i = 0; i < l->n; i++) {
 		const struct cl_key_lock *k = &l->items[i];
 		struct cl_key_lock *to = n ? &l->items[n - 1] : NULL;

@@ -4,20 +4,8 @@
 #include "base/log.h"
 #include "gateway/worker/worker.h"
 
-/* Appends a string literal or a quoted identifier. The session has
- * standard_conforming_strings on, so backslashes mean nothing. */
-static void
-put_quoted(struct buf *b, char quote, struct str s)
-{
-	buf_u8(b, (uint8_t)quote);
-	for (size_t i = 0; i < s.len; i++) {
-		if (s.p[i] == quote)
-			buf_u8(b, (uint8_t)quote);
-		buf_u8(b, (uint8_t)s.p[i]);
-	}
-	buf_u8(b, (uint8_t)quote);
-}
-
+/* The session has standard_conforming_strings on, so buf_quoted suffices for
+ * the literals that callers append. */
 static struct buf
 statement(struct gw_admin_call *c, const char *start)
 {
@@ -67,10 +55,10 @@ gw_admin_reclaim(struct gw_admin_call *c)
 		    "argument \"schema\" requires argument \"table\"");
 	if (c->in.table.p) {
 		buf_str(&sql, STR(" TABLE "));
-		put_quoted(
-		    &sql, '"', c->in.schema.p ? c->in.schema : STR("public"));
+		buf_quoted(
+		    &sql, c->in.schema.p ? c->in.schema : STR("public"), '"');
 		buf_u8(&sql, '.');
-		put_quoted(&sql, '"', c->in.table);
+		buf_quoted(&sql, c->in.table, '"');
 	}
 	return run(c, &sql);
 }
@@ -81,10 +69,10 @@ gw_admin_add_node(struct gw_admin_call *c)
 	struct buf sql = statement(c, "ALTER CLUSTER ADD NODE ");
 
 	if (c->in.alias.p) {
-		put_quoted(&sql, '\'', c->in.alias);
+		buf_quoted(&sql, c->in.alias, '\'');
 		buf_str(&sql, STR(" ("));
 	}
-	put_quoted(&sql, '\'', c->in.address);
+	buf_quoted(&sql, c->in.address, '\'');
 	if (c->in.alias.p)
 		buf_u8(&sql, ')');
 	return run(c, &sql);
@@ -99,7 +87,7 @@ gw_admin_remove_node(struct gw_admin_call *c)
 		return ERR(c->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "exactly one of the arguments \"node\" and \"alias\" is "
 		    "required");
-	put_quoted(&sql, '\'', c->in.node.p ? c->in.node : c->in.alias);
+	buf_quoted(&sql, c->in.node.p ? c->in.node : c->in.alias, '\'');
 	return run(c, &sql);
 }
 

@@ -199,8 +199,7 @@ ask_member(struct collecting *x, struct arena *a, struct gw_peer *peer,
 		sample->total += !m.blocks ? in->visited
 				 : m.round ? 0
 					   : in->stored;
-		resume.len = 0;
-		buf_str(&resume, in->resume);
+		buf_set(&resume, in->resume);
 		m.resume = buf_view(&resume);
 		arena_reset(o.arena);
 	} while (m.blocks ? ++m.round < m.rounds : m.resume.len > 0);

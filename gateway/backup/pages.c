@@ -312,18 +312,12 @@ add_saved_units(struct run *r)
 	return NULL;
 }
 
-static void
-free_root_ev(void *arg)
-{
-	arena_free(arg);
-}
-
 /* A directory may hang for ever. Requests to S3 have their own time limits. */
 static struct err *
 invite_nodes(struct run *r)
 {
 	r->invitation = arena_new(NULL, "invitation");
-	arena_cleanup(r->arena, free_root_ev, r->invitation);
+	arena_cleanup(r->arena, arena_free_ev, r->invitation);
 	buf_init(&r->invited, r->invitation);
 	TRY(gw_job_offload(r->how.job, r->arena, invite, r));
 	buf_str(&r->args, buf_view(&r->invited));

@@ -242,13 +242,8 @@ gw_database_locale(struct gw_portal *p, const struct sql_options *options,
 static void
 put_option(struct buf *b, const char *name, struct str value)
 {
-	buf_printf(b, " %s '", name);
-	for (size_t i = 0; i < value.len; i++) {
-		if (value.p[i] == '\'')
-			buf_u8(b, '\'');
-		buf_u8(b, (uint8_t)value.p[i]);
-	}
-	buf_u8(b, '\'');
+	buf_printf(b, " %s ", name);
+	buf_quoted(b, value, '\'');
 }
 
 const char *

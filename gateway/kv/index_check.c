@@ -47,15 +47,6 @@ struct asked {
 	struct gw_call call;
 };
 
-static bool
-stores_part(const struct cl_placement *p, uint32_t member)
-{
-	for (uint32_t i = 0; p && i < p->n_slots; i++)
-		if (cl_slot_has(&p->slots[i], member))
-			return true;
-	return false;
-}
-
 static void
 ask(struct check *c, struct asked *n, const struct cl_index_check *request)
 {
@@ -127,7 +118,7 @@ check_nodes(struct check *c)
 
 	cond_init(&wake, s->worker->world);
 	for (size_t at = 0; (o = cl_each(s->catalog, CL_MEMBER, &at));) {
-		if (!stores_part(p, o->id))
+		if (!p || !cl_placement_has(p, o->id))
 			continue;
 		nodes =
 		    arena_more(c->read.arena, nodes, n, &cap, sizeof *nodes);
@@ -351,8 +342,7 @@ follow_key(void *arg, struct arena *a, const struct sql_row *row)
 	if (str_cmp(buf_view(&x->last), row->key) >= 0)
 		return err_detail(damaged(x->check, a),
 		    "A primary key is repeated or out of order.");
-	x->last.len = 0;
-	buf_str(&x->last, row->key);
+	buf_set(&x->last, row->key);
 	return NULL;
 }
 

@@ -195,8 +195,7 @@ advance(struct gw_load_sort *s, uint32_t stream, struct str key)
 		buf_init(highest, s->arena);
 		map_put(s->highest, MAP_KEY(&stream), highest);
 	}
-	highest->len = 0;
-	buf_str(highest, key);
+	buf_set(highest, key);
 	return true;
 }
 

@@ -221,8 +221,7 @@ read_buffered(struct gw_lo *x, struct call *c, int64_t length)
 		TRY(gw_lo_read(x, oid_of(c), c->d->offset,
 		    want < READ_AHEAD_MAX ? want : READ_AHEAD_MAX, &fresh));
 		r->start = c->d->offset;
-		r->bytes.len = 0;
-		buf_str(&r->bytes, buf_view(&fresh));
+		buf_set(&r->bytes, buf_view(&fresh));
 		at = 0;
 	}
 	rest = str_skip(buf_view(&r->bytes), (size_t)at);

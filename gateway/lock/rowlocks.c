@@ -600,8 +600,7 @@ gw_rowlocks_note_prefix(
 		buf_init(&p->key, l->arena);
 	p->table = table;
 	p->state = state;
-	p->key.len = 0;
-	buf_str(&p->key, key);
+	buf_set(&p->key, key);
 }
 
 static void

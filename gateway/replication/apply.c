@@ -166,8 +166,7 @@ gw_apply_commit(struct gw_apply *x, struct arena *a)
 	buf_str(&sql, STR("); COMMIT"));
 	TRY(gw_client_query(x->local, a, buf_cstr(&sql), NULL));
 	x->in_block = false;
-	x->stored.len = 0;
-	buf_str(&x->stored, next);
+	buf_set(&x->stored, next);
 	return NULL;
 }
 

@@ -108,8 +108,7 @@ purge_batch(struct gw_stmt *s, struct arena *a, struct buf *from)
 		else if (p == pieces + BATCH_ROWS - 1)
 			next = after_record(a, p->key);
 	}
-	from->len = 0;
-	buf_str(from, next);
+	buf_set(from, next);
 	return n_rows ? gw_batch_rows_write(s, a, rows, n_rows) : NULL;
 }
 

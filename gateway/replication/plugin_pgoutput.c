@@ -201,8 +201,7 @@ describe(struct gw_output *o, struct arena *a, struct gw_shown_table *t)
 		buf_init(last = NEW(o->arena, struct buf), o->arena);
 		map_put(s->relations, MAP_KEY(&oid), last);
 	}
-	last->len = 0;
-	buf_str(last, buf_view(&b));
+	buf_set(last, buf_view(&b));
 	for (uint32_t i = 0; i < t->table->n_columns; i++) {
 		const struct cl_column *c = &t->table->columns[i];
 

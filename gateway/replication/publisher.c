@@ -5,21 +5,9 @@
 
 #define OLDEST_VERSION 150000u
 
-static void
-put_quoted(struct buf *b, struct str text, uint8_t quote)
-{
-	buf_u8(b, quote);
-	for (size_t i = 0; i < text.len; i++) {
-		if ((uint8_t)text.p[i] == quote)
-			buf_u8(b, quote);
-		buf_u8(b, (uint8_t)text.p[i]);
-	}
-	buf_u8(b, quote);
-}
-
 /* With commas between the items. */
 static const char *
-quoted_list(struct arena *a, const struct str *items, uint32_t n, uint8_t quote)
+quoted_list(struct arena *a, const struct str *items, uint32_t n, char quote)
 {
 	struct buf b;
 
@@ -27,7 +15,7 @@ quoted_list(struct arena *a, const struct str *items, uint32_t n, uint8_t quote)
 	for (uint32_t i = 0; i < n; i++) {
 		if (i)
 			buf_u8(&b, ',');
-		put_quoted(&b, items[i], quote);
+		buf_quoted(&b, items[i], quote);
 	}
 	return buf_cstr(&b);
 }

@@ -6,6 +6,7 @@
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "sql/exec/spill/store.h"
+#include "sql/value.h"
 
 struct gw_rows *
 gw_rows_new(struct arena *a, uint32_t n_columns)
@@ -51,17 +52,6 @@ key_values(const struct gw_portal *p)
 	return 2 * p->plan->prepared->n_row_keys;
 }
 
-static struct val *
-copy_keys(struct arena *a, const struct gw_portal *p)
-{
-	uint32_t n = key_values(p);
-	struct val *keys = NEW_N(a, struct val, n);
-
-	for (uint32_t i = 0; i < n; i++)
-		keys[i] = val_copy(a, p->run->keys[i]);
-	return keys;
-}
-
 static void
 start_storing(struct gw_portal *p)
 {
@@ -74,7 +64,7 @@ start_storing(struct gw_portal *p)
 	st->reader = sql_reader_new(st->store);
 	st->first = p->run->taken;
 	if (p->run->keys)
-		st->first_keys = copy_keys(a, p);
+		st->first_keys = sql_row_copy(a, p->run->keys, key_values(p));
 	buf_init(&st->packed, a);
 	p->run->stored = st;
 }

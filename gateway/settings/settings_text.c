@@ -36,17 +36,10 @@ put_list_item(struct buf *b, const char *text)
 	for (const char *p = text; *p && plain; p++)
 		plain = (*p >= 'a' && *p <= 'z') || (*p >= '0' && *p <= '9') ||
 			*p == '_';
-	if (plain) {
+	if (plain)
 		buf_str(b, str_c(text));
-		return;
-	}
-	buf_u8(b, '"');
-	for (const char *p = text; *p; p++) {
-		if (*p == '"')
-			buf_u8(b, '"');
-		buf_u8(b, (uint8_t)*p);
-	}
-	buf_u8(b, '"');
+	else
+		buf_quoted(b, str_c(text), '"');
 }
 
 struct err *

@@ -194,8 +194,7 @@ take_page(struct gw_phase *p, struct attempt *x, struct unit *u,
 	}
 	u->failures = u->timeouts = 0;
 	u->shown.refusal = CL_REFUSE_NONE;
-	u->position.len = 0;
-	buf_str(&u->position, page.position);
+	buf_set(&u->position, page.position);
 	u->shown.position = buf_view(&u->position);
 	info->rows += page.rows;
 	info->bytes += page.bytes;

@@ -68,8 +68,7 @@ add_postings(struct gw_own_index *x, struct gw_overlay_index *to,
 	}
 	buf_init(&key, x->scratch);
 	for (uint32_t i = 0; i < postings.n; i++) {
-		key.len = 0;
-		buf_str(&key, postings.list[i].key);
+		buf_set(&key, postings.list[i].key);
 		buf_str(&key, c->key);
 		entry.key = buf_view(&key);
 		TRY(gw_overlay_put(to->entries, &entry));

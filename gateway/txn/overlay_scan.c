@@ -92,8 +92,7 @@ next_own_group(
 	sc->next = NULL;
 	if (!bound.len)
 		return NULL;
-	sc->bound.len = 0;
-	buf_str(&sc->bound, bound);
+	buf_set(&sc->bound, bound);
 	bound = buf_view(&sc->bound);
 	if (what->index) {
 		gw_own_index_seek(sc->own, bound);

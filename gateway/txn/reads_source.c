@@ -308,8 +308,7 @@ reads_scan_next(
 			   !gw_scanned_row_digest(a, &sc->req, row, &r->values);
 		r->n++;
 		r->digest += cl_row_digest(row->key, 0, row->stamp);
-		r->last.len = 0;
-		buf_str(&r->last, row->order);
+		buf_set(&r->last, row->order);
 	} else {
 		r->whole = !limit || r->n < limit;
 	}

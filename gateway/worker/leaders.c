@@ -42,14 +42,20 @@ gw_leaders_measure(struct gw_leaders *l, struct gw_peers *peers)
 	l->peers = peers;
 }
 
+static uint32_t
+place_of(const struct gw_route *r, uint32_t member)
+{
+	uint32_t i = 0;
+
+	while (i < r->n && r->members[i] != member)
+		i++;
+	return i;
+}
+
 static bool
 is_member(const struct gw_route *r, uint32_t member)
 {
-	for (uint32_t i = 0; i < r->n; i++) {
-		if (r->members[i] == member)
-			return true;
-	}
-	return false;
+	return place_of(r, member) < r->n;
 }
 
 static struct entry *
@@ -127,16 +133,6 @@ gw_leaders_trim(struct gw_leaders *l, const struct cl_catalog *c)
 }
 
 /* ---- one request's way ---- */
-
-static uint32_t
-place_of(const struct gw_route *r, uint32_t member)
-{
-	uint32_t i = 0;
-
-	while (i < r->n && r->members[i] != member)
-		i++;
-	return i;
-}
 
 static uint64_t
 bit_of(const struct gw_route *r, uint32_t member)

@@ -144,8 +144,7 @@ recorder_fiber(void *arg)
 
 			if (!str_eq(buf_view(&saved), str_c(text)))
 				save(f, w->world, a, text);
-			saved.len = 0;
-			buf_str(&saved, str_c(text));
+			buf_set(&saved, str_c(text));
 		}
 		(void)fiber_sleep(w->world, world_mono_us(w->world) + LOOK_US);
 	}

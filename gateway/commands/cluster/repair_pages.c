@@ -79,8 +79,7 @@ translate(
 		    sizeof *in);
 		return;
 	}
-	n->position.len = 0;
-	buf_str(&n->position, in->position);
+	buf_set(&n->position, in->position);
 }
 
 static struct err *

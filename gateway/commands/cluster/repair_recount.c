@@ -145,8 +145,7 @@ accept(void *arg, struct arena *a, struct gw_unit *u,
 		note_tie(r, found->tied[i]);
 	for (uint32_t i = 0; i < found->n_wrong; i++)
 		gw_recounts_note(r, n->member, found->wrong[i]);
-	n->position.len = 0;
-	buf_str(&n->position, page->position);
+	buf_set(&n->position, page->position);
 	n->done = page->done;
 	n->misplaced += (uint32_t)found->misplaced;
 	arena_free(scratch);

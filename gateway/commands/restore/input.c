@@ -136,12 +136,6 @@ offload(struct gw_backup_input *in, void (*fn)(void *arg))
 	return in->error ? err_copy(p->arena, in->error) : NULL;
 }
 
-static void
-close_files(void *arg)
-{
-	arena_free(arg);
-}
-
 struct err *
 gw_input_open(struct gw_portal *p, const char *address, uint64_t us,
     cl_stamp exact, struct gw_backup_input **out)
@@ -154,7 +148,7 @@ gw_input_open(struct gw_portal *p, const char *address, uint64_t us,
 	    .address = address,
 	    .us = us,
 	    .exact = exact};
-	arena_cleanup(p->arena, close_files, in->files);
+	arena_cleanup(p->arena, arena_free_ev, in->files);
 	buf_init(&in->page, in->files);
 	return offload(in, open_files);
 }
@@ -420,8 +414,7 @@ read_sorted(struct gw_input_pass *x)
 		order.len -= sizeof(cl_stamp);
 		if (str_eq(order, buf_view(&x->key)))
 			continue;
-		x->key.len = 0;
-		buf_str(&x->key, order);
+		buf_set(&x->key, order);
 		c = cur_of(record->u.s);
 		key = cur_lenstr(&c);
 		value = cur_lenstr(&c);

@@ -63,8 +63,7 @@ static void
 enter(struct window *w, const struct cl_table *t, const struct ex_series_key *k)
 {
 	w->table = t;
-	w->series.len = 0;
-	buf_str(&w->series, k->series);
+	buf_set(&w->series, k->series);
 	w->times = ex_series_window(t, k->time);
 }
 

@@ -10,6 +10,7 @@
 #include "cluster/shard_walk.h"
 #include "cluster/transfer.h"
 #include "cluster/zones.h"
+#include "expr/scalar/integer.h"
 #include "gateway/analyze/sample_keys.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/kv/everyone.h"
@@ -97,12 +98,6 @@ take_sample(
 	return NULL;
 }
 
-static bool
-is_integer(uint32_t type)
-{
-	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
-}
-
 /* A cast is taken to keep the order, and all integers have one encoding. */
 static bool
 has_same_keys(const struct gw_rewrite *r, const struct cl_table *to)
@@ -115,8 +110,9 @@ has_same_keys(const struct gw_rewrite *r, const struct cl_table *to)
 
 		if (from->pkey[i] != to->pkey[i] ||
 		    (gw_rewrite_value_of(r, old->id).requested &&
-			!(is_integer(old->type) &&
-			    is_integer(cl_table_column_id(to, old->id)->type))))
+			!(ex_is_integer(old->type) &&
+			    ex_is_integer(
+				cl_table_column_id(to, old->id)->type))))
 			return false;
 	}
 	return true;

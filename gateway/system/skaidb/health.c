@@ -163,8 +163,7 @@ measure_tables(struct world *w, struct arena *a, const struct cl_survey *s,
 	    (counted->version == cl_catalog_version(c) ||
 		now_us < counted->rest_until_us))
 		return;
-	counted->groups.len = 0;
-	buf_str(&counted->groups, buf_view(&state));
+	buf_set(&counted->groups, buf_view(&state));
 	counted->version = cl_catalog_version(c);
 	counted->rest_until_us = now_us + REST_US * cl_kind_count(c, CL_TABLE);
 	count_tables(w, c, survival);

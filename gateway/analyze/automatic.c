@@ -60,11 +60,10 @@ gw_analyzes_automatically(const struct cl_table *t)
 struct gw_stmt *
 gw_analyzer_stmt(struct gw_worker *w, struct arena *a)
 {
-	struct cl_catalog *c = cl_catalog_ref(gw_view_now(w->view, w));
+	struct cl_catalog *c = gw_catalog_retain(gw_view_now(w->view, w), a);
 	struct gw_stmt *s = NEW(a, struct gw_stmt);
 	struct gw_ops *ops = NEW(a, struct gw_ops);
 
-	cl_catalog_keep(c, a);
 	gw_ops_init(ops, w);
 	gw_stmt_begin(s, w, ops, c, 0);
 	s->cancel = &w->stopping;

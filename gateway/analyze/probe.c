@@ -118,8 +118,7 @@ gw_shards_respond(
 	if (cl_id_is_temp(t->id))
 		return true;
 	x.arena = arena_new(z->arena, "probe");
-	x.catalog = cl_catalog_ref(gw_catalog_now(s->worker->catalog));
-	cl_catalog_keep(x.catalog, x.arena);
+	x.catalog = gw_catalog_retain_now(s->worker->catalog, x.arena);
 	x.pings = NEW_N(
 	    x.arena, struct ping, cl_kind_count(x.catalog, CL_MEMBER) + 1);
 	cond_init(&x.wake, w);

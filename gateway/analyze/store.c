@@ -25,10 +25,8 @@ gw_store_placement(const struct gw_store *st)
 void
 gw_store_refresh(struct gw_store *st, struct arena *a)
 {
-	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(st->worker->catalog));
+	struct cl_catalog *c = gw_catalog_retain_now(st->worker->catalog, a);
 
-	cl_catalog_keep(c, a);
 	st->catalog = c;
 	st->owners = cl_owners_of(c, placement_of(st, 0), st->tables[0]);
 	st->shares = cl_owners_by_group(a, st->owners);

@@ -46,11 +46,8 @@ struct search {
 static void
 pin_catalog(struct search *s)
 {
-	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(s->job->worker->catalog));
-
-	cl_catalog_keep(c, s->arena);
-	s->out.catalog = c;
+	s->out.catalog =
+	    gw_catalog_retain_now(s->job->worker->catalog, s->arena);
 }
 
 /* The default placement also has the sequences and the outcome rows. */

@@ -9,10 +9,8 @@ void
 gw_committed_open(
     struct gw_committed *r, const struct gw_stmt *s, struct arena *a)
 {
-	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+	struct cl_catalog *c = gw_catalog_retain_now(s->worker->catalog, a);
 
-	cl_catalog_keep(c, a);
 	*r = (struct gw_committed){
 	    a, {.cancel = s->cancel,
 		   .row_max = s->row_max,

@@ -44,12 +44,11 @@ void
 gw_everyone_ask_in(struct gw_everyone *all, struct gw_worker *w,
     struct arena *a, cl_scope scope, uint16_t kind, const void *msg)
 {
-	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
+	struct cl_catalog *c = gw_catalog_retain_now(w->catalog, a);
 	const struct cl_object *o;
 	uint32_t count = 0;
 	size_t at = 0;
 
-	cl_catalog_keep(c, a);
 	while (cl_each(c, CL_MEMBER, &at))
 		count++;
 	*all = (struct gw_everyone){.catalog = c,

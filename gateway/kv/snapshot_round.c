@@ -188,8 +188,7 @@ note_gaps(struct gw_round_gaps *gaps, struct round *r)
 	gaps->catalog = NULL;
 	if (is_complete(r))
 		return;
-	gaps->catalog = cl_catalog_ref(r->all.catalog);
-	cl_catalog_keep(gaps->catalog, gaps->arena);
+	gaps->catalog = gw_catalog_retain(r->all.catalog, gaps->arena);
 	gaps->groups = map_new(gaps->arena);
 	for (size_t at = 0; (o = cl_each(gaps->catalog, CL_PLACEMENT, &at));)
 		for (uint32_t key[] = {o->id, 0};
@@ -209,8 +208,8 @@ note_uncovered(struct gw_snapshot *snap, struct round *r)
 	snap->n_uncovered = 0;
 	snap->scoped_by = NULL;
 	if (r->scope != CL_SCOPE_ALL) {
-		snap->scoped_by = cl_catalog_ref(r->all.catalog);
-		cl_catalog_keep(snap->scoped_by, snap->arena);
+		snap->scoped_by =
+		    gw_catalog_retain(r->all.catalog, snap->arena);
 	}
 	for (size_t at = 0; (o = cl_each(r->all.catalog, CL_PLACEMENT, &at));) {
 		if (cl_scope_of(o->id) & r->scope &&

@@ -273,11 +273,9 @@ has_sealed_ddl(
 static struct err *
 log_fence_where_possible(struct gw_owner *o, struct arena *a, uint32_t database)
 {
-	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(o->worker->catalog));
+	struct cl_catalog *c = gw_catalog_retain_now(o->worker->catalog, a);
 	const struct cl_object *placement;
 
-	cl_catalog_keep(c, a);
 	if (!mutate("net_slot_skips_cut_off"))
 		TRY(log_fence(o, a, (struct fenced){database, NULL, true}));
 	for (size_t at = 0; (placement = cl_each(c, CL_PLACEMENT, &at));) {

@@ -248,11 +248,10 @@ static void
 run_pass(struct keeper *k, struct arena *a)
 {
 	struct cl_catalog *c =
-	    cl_catalog_ref(gw_view_now(k->worker->view, k->worker));
+	    gw_catalog_retain(gw_view_now(k->worker->view, k->worker), a);
 	struct pass p = {.arena = a, .catalog = c};
 	const struct cl_object *o;
 
-	cl_catalog_keep(c, a);
 	p.reports = gw_stream_reports(k->worker, a);
 	for (size_t at = 0; (o = cl_each(c, CL_SUBSCRIPTION, &at));)
 		keep_subscription(k, &p, o);

@@ -71,10 +71,7 @@ gw_events_apply(const struct gw_portal *p)
 static const struct cl_catalog *
 newest_catalog(struct gw_portal *p)
 {
-	struct cl_catalog *c = cl_catalog_ref(gw_txn_catalog(p->session));
-
-	cl_catalog_keep(c, p->arena);
-	return c;
+	return gw_catalog_retain(gw_txn_catalog(p->session), p->arena);
 }
 
 /* A trigger's expressions read the catalog of the running statement. */

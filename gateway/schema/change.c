@@ -301,8 +301,7 @@ begin_try(struct gw_change *ch)
 	struct gw_stmt *s = ch->stmt;
 
 	ch->own = arena_new(ch->arena, "catalog change");
-	ch->stored = cl_catalog_ref(gw_catalog_now(s->worker->catalog));
-	cl_catalog_keep(ch->stored, ch->own);
+	ch->stored = gw_catalog_retain_now(s->worker->catalog, ch->own);
 	ch->catalog = ch->base = gw_temp_newest(s);
 	ch->ddl = cl_ddl_new(ch->own, ch->catalog);
 	if (s->temp)

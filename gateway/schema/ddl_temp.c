@@ -5,6 +5,7 @@
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/txn/temp.h"
+#include "gateway/worker/catalog.h"
 
 /* ---- building an index ---- */
 
@@ -64,7 +65,7 @@ index_row(const struct build *b, const struct gw_temp_row *row)
 struct err *
 gw_temp_index_build(struct gw_stmt *s, struct arena *a, uint32_t id)
 {
-	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(s));
+	struct cl_catalog *c = gw_catalog_retain(gw_temp_newest(s), a);
 	struct cl_object built = *cl_find(c, CL_INDEX, id);
 	const struct cl_object *list = &built;
 	struct build b = {.stmt = s,
@@ -74,7 +75,6 @@ gw_temp_index_build(struct gw_stmt *s, struct arena *a, uint32_t id)
 	struct gw_temp_cursor rows = gw_temp_cursor(s->temp, b.table->id);
 	struct gw_temp_row row;
 
-	cl_catalog_keep(c, a);
 	TRY(ex_index_open(a, b.table, b.index, &b.keys));
 	while (gw_temp_next(&rows, &row)) {
 		arena_reset(b.row);

@@ -131,9 +131,8 @@ static const struct cl_catalog *
 newest_with(const struct fence *f, uint32_t placement)
 {
 	struct cl_catalog *now =
-	    cl_catalog_ref(gw_catalog_now(f->ch->stmt->worker->catalog));
+	    gw_catalog_retain_now(f->ch->stmt->worker->catalog, f->ch->own);
 
-	cl_catalog_keep(now, f->ch->own);
 	return cl_catalog_placement(now, placement) ? now : f->ch->stored;
 }
 

@@ -130,13 +130,12 @@ static struct err *
 fill(struct gw_stmt *s, struct arena *a, uint32_t index)
 {
 	struct cl_catalog *stored = gw_catalog_now(s->worker->catalog);
-	struct cl_catalog *view = cl_catalog_ref(gw_temp_newest(s));
+	struct cl_catalog *view = gw_catalog_retain(gw_temp_newest(s), a);
 	struct filling f = {.stmt = s,
 	    .row = arena_new(a, "row"),
 	    .block = s->pending->block,
 	    .index = cl_catalog_index(view, index)};
 
-	cl_catalog_keep(view, a);
 	s->catalog = view;
 	/* The statement reports a failed build when it waits for it. */
 	if (!f.index || f.index->state == CL_INDEX_FAILED)

@@ -346,12 +346,11 @@ draw_once(struct seq *q, unsigned *tries)
 {
 	struct gw_worker *w = q->all->worker;
 	struct arena *a = arena_new(q->arena, "draw");
-	struct cl_catalog *held = cl_catalog_ref(gw_catalog_now(w->catalog));
+	struct cl_catalog *held = gw_catalog_retain_now(w->catalog, a);
 	struct gw_stmt s = {.row_max = w->conf->row_size_max};
 	bool again = false;
 	struct err *e;
 
-	cl_catalog_keep(held, a);
 	gw_stmt_begin(&s, w, &q->ops, held, TRY_US);
 	e = draw_try(q, &s, a, &again);
 	note_why(q, e);

@@ -87,8 +87,7 @@ await_blocker(struct gw_portal *p, struct restart *r, struct cl_blocker blocker)
 
 	if (!p->run->before_wait) {
 		p->run->before_wait =
-		    cl_catalog_ref(gw_txn_catalog(p->session));
-		cl_catalog_keep(p->run->before_wait, p->arena);
+		    gw_catalog_retain(gw_txn_catalog(p->session), p->arena);
 	}
 	stmt->stale = false;
 	/* BEGIN ATOMIC waits as its session, which may have advisory locks. */

@@ -7,11 +7,10 @@
 static struct err *
 run(struct gw_session *s, struct arena *a, const struct wire_command *c)
 {
-	struct cl_catalog *now = cl_catalog_ref(gw_catalog_now(s->w->catalog));
+	struct cl_catalog *now = gw_catalog_retain_now(s->w->catalog, a);
 	struct gw_stmt stmt;
 	struct err *e;
 
-	cl_catalog_keep(now, a);
 	if (s->txn == GW_TXN_FAILED)
 		return ERR(a, ERRCODE_IN_FAILED_SQL_TRANSACTION,
 		    "current transaction is aborted, commands ignored until "

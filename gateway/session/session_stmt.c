@@ -386,8 +386,7 @@ plan_new(struct gw_session *s)
 
 	p->arena = a;
 	p->refs = 1;
-	p->catalog = cl_catalog_ref(gw_txn_catalog(s));
-	cl_catalog_keep(p->catalog, a);
+	p->catalog = gw_catalog_retain(gw_txn_catalog(s), a);
 	p->names_version = gw_session_names_version(s);
 	return p;
 }

@@ -142,8 +142,7 @@ gw_base_values(
 struct gw_node_options *
 gw_node_options(struct gw_stmt *s, struct arena *a, bool confirm, uint32_t *n)
 {
-	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(s->worker->catalog));
+	struct cl_catalog *c = gw_catalog_retain_now(s->worker->catalog, a);
 	struct cl_options_get get = {
 	    .version = confirm ? cl_catalog_version(c) : 1};
 	struct gw_question q = {CL_MSG_OPTIONS_GET, CL_MSG_OPTIONS_STATE, &get,
@@ -152,7 +151,6 @@ gw_node_options(struct gw_stmt *s, struct arena *a, bool confirm, uint32_t *n)
 	struct gw_asked *all;
 
 	*n = 0;
-	cl_catalog_keep(c, a);
 	if (gw_level(s->worker) < CL_FEATURE_STORED_SETTINGS)
 		return NULL;
 	if (confirm)

@@ -52,8 +52,7 @@ gw_fence_new(struct gw_stmt *s, struct arena *a, const struct ex_env *ex,
 	f->ex = ex;
 	f->arena = a;
 	f->view = v;
-	f->catalog = cl_catalog_ref(gw_view_now(s->view, s->worker));
-	cl_catalog_keep(f->catalog, a);
+	f->catalog = gw_catalog_retain(gw_view_now(s->view, s->worker), a);
 	f->tables = map_new(a);
 	return f;
 }
@@ -390,13 +389,12 @@ open_before_rewrite(const struct gw_fence *f, const struct sql_foreign *k,
     struct arena *a, const struct sql_foreign **out)
 {
 	struct gw_worker *w = f->stmt->worker;
-	struct cl_catalog *c = cl_catalog_ref(gw_view_now(w->view, w));
+	struct cl_catalog *c = gw_catalog_retain(gw_view_now(w->view, w), a);
 	const struct cl_table *parent = cl_catalog_table(c, k->parent->id);
 	uint32_t oid = cl_object_oid(cl_find(f->catalog, CL_FOREIGN, k->f->id));
 	const struct cl_foreign *def;
 	struct sql_foreign *top;
 
-	cl_catalog_keep(c, a);
 	if (!parent || cl_catalog_table(c, k->child->id))
 		return NULL;
 	for (size_t at = 0; (def = cl_foreign_to_rows(c, parent->id, &at));)

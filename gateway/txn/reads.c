@@ -717,8 +717,7 @@ look_at_ranges(struct looking *l, const struct gw_reads *r)
 static void
 take_catalog(struct looking *l)
 {
-	l->catalog = cl_catalog_ref(gw_catalog_now(l->stmt->worker->catalog));
-	cl_catalog_keep(l->catalog, l->arena);
+	l->catalog = gw_catalog_retain_now(l->stmt->worker->catalog, l->arena);
 	l->stmt->catalog = l->catalog;
 }
 

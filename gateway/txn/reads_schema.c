@@ -41,8 +41,8 @@ gw_reads_note_tables(struct gw_reads *r, const struct cl_catalog *c,
 		    map_get(r->bound, MAP_KEY(&n->id)) ||
 		    !(t = cl_catalog_table(c, n->id)))
 			continue;
-		kept = cl_catalog_ref((struct cl_catalog *)(uintptr_t)c);
-		cl_catalog_keep(kept, r->arena);
+		kept = gw_catalog_retain(
+		    (struct cl_catalog *)(uintptr_t)c, r->arena);
 		map_put(r->bound, MAP_KEY(&n->id), kept);
 		r->has_trees |= t->partitioning.strategy || t->was_inherited;
 	}

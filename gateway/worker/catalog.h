@@ -43,4 +43,19 @@ const struct gw_peer *gw_catalog_source(const struct gw_catalog *c);
  * snapshot. */
 uint32_t gw_catalog_leader(const struct gw_catalog *c);
 
+/* Returns `c` with a new reference, which the arena releases. */
+static inline struct cl_catalog *
+gw_catalog_retain(struct cl_catalog *c, struct arena *a)
+{
+	cl_catalog_keep(cl_catalog_ref(c), a);
+	return c;
+}
+
+/* The present snapshot, which stays valid as long as the arena. */
+static inline struct cl_catalog *
+gw_catalog_retain_now(const struct gw_catalog *c, struct arena *a)
+{
+	return gw_catalog_retain(gw_catalog_now(c), a);
+}
+
 #endif

@@ -88,12 +88,10 @@ successor_fiber(void *arg)
 {
 	struct watch *x = arg;
 	struct arena *a = arena_new(x->worker->world->arena, "successor");
-	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(x->worker->catalog));
+	struct cl_catalog *c = gw_catalog_retain_now(x->worker->catalog, a);
 	struct cl_stored_task t;
 	struct err *e;
 
-	cl_catalog_keep(c, a);
 	if (cl_stored_task_read(cl_find(c, CL_TASK, x->number), &t) &&
 	    gw_stored_ticket(&t) == x->ticket && (e = adopt(x, a, c, &t)))
 		log_failure(x->worker->world, a, t.id, e);

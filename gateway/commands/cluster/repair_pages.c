@@ -20,16 +20,6 @@ struct check {
 	uint32_t n_nodes;
 };
 
-const struct cl_catalog *
-gw_repair_catalog(struct gw_stmt *s, struct arena *a)
-{
-	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(s->worker->catalog));
-
-	cl_catalog_keep(c, a);
-	return c;
-}
-
 static struct str
 key_of(const struct cl_member *m)
 {
@@ -180,7 +170,8 @@ struct err *
 gw_repair_pages(struct gw_task *t, struct arena *a, struct gw_page_repair *r)
 {
 	struct gw_stmt *s = t->stmt;
-	struct check c = {t, s, a, .catalog = gw_repair_catalog(s, a)};
+	struct check c = {
+	    t, s, a, .catalog = gw_catalog_retain_now(s->worker->catalog, a)};
 	struct node *damaged = NULL;
 	const struct cl_object *o;
 	uint32_t capacity = 0;

@@ -22,7 +22,4 @@ struct gw_page_repair {
 struct err *gw_repair_pages(
     struct gw_task *t, struct arena *a, struct gw_page_repair *r);
 
-/* The newest catalog, which stays valid as long as the arena. */
-const struct cl_catalog *gw_repair_catalog(struct gw_stmt *s, struct arena *a);
-
 #endif

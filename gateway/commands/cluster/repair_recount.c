@@ -171,7 +171,8 @@ gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
 	    .arg = r,
 	    .accept = accept,
 	    .failed = failed};
-	const struct cl_catalog *c = gw_repair_catalog(t->stmt, a);
+	const struct cl_catalog *c =
+	    gw_catalog_retain_now(t->stmt->worker->catalog, a);
 	struct gw_phase *p = gw_phase_new(t, a, &def);
 	const struct cl_object *o;
 	struct err *e;

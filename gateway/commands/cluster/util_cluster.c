@@ -142,14 +142,13 @@ static struct err *
 invite(struct gw_portal *p, const struct cl_invite *m)
 {
 	struct gw_worker *w = p->stmt.worker;
-	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
+	struct cl_catalog *c = gw_catalog_retain_now(w->catalog, p->arena);
 	enum gw_result r = GW_NOT_SENT;
 	const struct cl_object *o;
 	struct err *e = NULL;
 	bool passed_on = false; /* perhaps */
 	size_t at = 0;
 
-	cl_catalog_keep(c, p->arena);
 	while (
 	    r != GW_OK && r != GW_FAILED && (o = cl_each(c, CL_MEMBER, &at))) {
 		r = invite_by(p, gw_peers_member(w->peers, c, o->id), m, &e);

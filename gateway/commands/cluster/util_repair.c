@@ -193,7 +193,7 @@ follow_catalog(struct repair *r)
 	const struct cl_catalog *now;
 
 	r->listed = arena_new(r->stmt_arena, "groups");
-	now = gw_repair_catalog(r->stmt, r->listed);
+	now = gw_catalog_retain_now(r->stmt->worker->catalog, r->listed);
 	for (struct group *g = r->groups; g < r->groups + r->n_groups; g++) {
 		const struct cl_placement *p =
 		    cl_catalog_placement(now, g->at.placement);
@@ -445,8 +445,8 @@ gw_util_repair(struct gw_session *s, struct gw_portal *p)
 	gw_task_end(r.task, e);
 	/* A later run would not find the misplaced rows again. */
 	if (r.recounts)
-		r.different += gw_recounts_warn(
-		    r.recounts, s, gw_repair_catalog(r.stmt, p->arena));
+		r.different += gw_recounts_warn(r.recounts, s,
+		    gw_catalog_retain_now(r.stmt->worker->catalog, p->arena));
 	if (gw_stmt_cancelled(r.stmt) || now_us(&r) >= r.stmt->end_us)
 		TRY(gw_stmt_check(r.stmt, p->arena));
 	TRY(e);

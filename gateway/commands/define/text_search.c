@@ -51,11 +51,11 @@ reindex(struct gw_portal *p, const struct cl_object *index)
 static struct err *
 rebuild_indexes(struct gw_portal *p)
 {
-	struct cl_catalog *c = cl_catalog_ref(gw_txn_catalog(p->session));
+	struct cl_catalog *c =
+	    gw_catalog_retain(gw_txn_catalog(p->session), p->arena);
 	struct arena *scratch = arena_new(p->arena, "index");
 	const struct cl_object *o;
 
-	cl_catalog_keep(c, p->arena);
 	p->env.catalog = c;
 
 	for (size_t at = 0;

@@ -23,9 +23,9 @@ struct running {
 void
 gw_extension_catch_up(struct gw_portal *p)
 {
-	struct cl_catalog *c = cl_catalog_ref(gw_txn_catalog(p->session));
+	struct cl_catalog *c =
+	    gw_catalog_retain(gw_txn_catalog(p->session), p->arena);
 
-	cl_catalog_keep(c, p->arena);
 	p->stmt.catalog = c;
 	gw_session_env(p->session, c, &p->ex, p->path, &p->env);
 }

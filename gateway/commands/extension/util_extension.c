@@ -49,8 +49,7 @@ gw_extension_installed(struct gw_portal *p, const char *name)
 	struct cl_catalog *c;
 
 	(void)gw_catalog_confirm(p->stmt.worker->catalog, p->stmt.deadline_us);
-	c = cl_catalog_ref(gw_temp_newest(&p->stmt));
-	cl_catalog_keep(c, p->arena);
+	c = gw_catalog_retain(gw_temp_newest(&p->stmt), p->arena);
 	return cl_find_name(c, CL_EXTENSION, p->env.database, str_c(name));
 }
 

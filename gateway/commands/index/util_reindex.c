@@ -114,12 +114,11 @@ rebuild(const struct reindexing *x, uint32_t table)
 {
 	struct gw_portal *p = x->p;
 	struct arena *a = arena_new(p->arena, "reindex");
-	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	struct cl_catalog *c = gw_catalog_retain(gw_temp_newest(&p->stmt), a);
 	const struct cl_table *t = cl_catalog_table(c, table);
 	struct sql_env env = p->env;
 	struct err *e = NULL;
 
-	cl_catalog_keep(c, a);
 	env.catalog = c;
 	if (t && has_entries(c, t)) {
 		struct gw_rewrite *r = gw_rewrite_new(a, &env, t);
@@ -159,13 +158,12 @@ static struct err *
 replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 {
 	struct gw_portal *p = x->p;
-	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	struct cl_catalog *c = gw_catalog_retain(gw_temp_newest(&p->stmt), a);
 	const struct cl_object *o = cl_relation_by_oid(c, oid);
 	const struct cl_index *index;
 	struct sql_env env = p->env;
 	size_t at = 0;
 
-	cl_catalog_keep(c, a);
 	env.catalog = c;
 	while (o && (index = cl_index_each(c, o->id, &at))) {
 		struct cl_index def = *index;

@@ -469,8 +469,8 @@ detach(struct gw_edit *e)
 	struct cl_catalog *before;
 
 	TRY(find_detached(e, &t));
-	before = cl_catalog_ref((struct cl_catalog *)(uintptr_t)e->env.catalog);
-	cl_catalog_keep(before, e->a);
+	before = gw_catalog_retain(
+	    (struct cl_catalog *)(uintptr_t)e->env.catalog, e->a);
 	((struct detaching *)e->arg)->attached = before;
 	gw_triggers_disinherit(e->ch, t);
 	release_objects(e->ch, t);

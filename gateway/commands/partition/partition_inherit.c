@@ -28,10 +28,10 @@ struct err *
 gw_partition_refresh(
     struct gw_portal *p, uint32_t oid, const struct cl_table **out)
 {
-	struct cl_catalog *now = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	struct cl_catalog *now =
+	    gw_catalog_retain(gw_temp_newest(&p->stmt), p->arena);
 	const struct cl_object *o = cl_relation_by_oid(now, oid);
 
-	cl_catalog_keep(now, p->arena);
 	if (!o)
 		return ERR(p->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the table was dropped while the statement ran");

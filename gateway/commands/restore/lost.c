@@ -27,9 +27,9 @@ struct repair {
 static const struct cl_catalog *
 follow_catalog(struct gw_portal *p)
 {
-	struct cl_catalog *now = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	struct cl_catalog *now =
+	    gw_catalog_retain(gw_temp_newest(&p->stmt), p->arena);
 
-	cl_catalog_keep(now, p->arena);
 	p->stmt.catalog = p->env.catalog = now;
 	return now;
 }

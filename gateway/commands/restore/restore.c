@@ -185,10 +185,8 @@ find_target(struct gw_restore *r, const struct sql_restore *tree)
 static struct err *
 see_copies(struct gw_portal *p)
 {
-	struct cl_catalog *now = cl_catalog_ref(gw_temp_newest(&p->stmt));
-
-	cl_catalog_keep(now, p->arena);
-	p->stmt.catalog = p->env.catalog = now;
+	p->stmt.catalog = p->env.catalog =
+	    gw_catalog_retain(gw_temp_newest(&p->stmt), p->arena);
 	return gw_pending_check(p->stmt.pending, p->arena);
 }
 

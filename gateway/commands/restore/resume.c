@@ -178,10 +178,9 @@ find_created_roles(struct gw_restore *r)
 {
 	const struct gw_stmt *s = &r->portal->stmt;
 	struct cl_catalog *own =
-	    cl_catalog_ref(gw_view_now(s->view, s->worker));
+	    gw_catalog_retain(gw_view_now(s->view, s->worker), r->arena);
 	const struct cl_object *o;
 
-	cl_catalog_keep(own, r->arena);
 	for (size_t at = 0; (o = cl_each(r->source, CL_ROLE, &at));) {
 		struct gw_restore_item *item = gw_restore_item(r, o);
 
@@ -230,10 +229,9 @@ gw_restore_join_earlier(struct gw_restore *r)
 {
 	struct gw_portal *p = r->portal;
 	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(p->stmt.worker->catalog));
+	    gw_catalog_retain_now(p->stmt.worker->catalog, r->arena);
 	const struct cl_object *o;
 
-	cl_catalog_keep(c, r->arena);
 	for (size_t at = 0; (o = cl_each(c, CL_TASK, &at));) {
 		struct gw_restore_saved saved;
 		struct cl_stored_task t;

@@ -376,13 +376,13 @@ check_constants_of(struct arena *a, const struct sql_env *env,
 struct err *
 gw_check_row_constants(struct gw_portal *p, enum cl_kind kind, uint32_t id)
 {
-	struct cl_catalog *now = cl_catalog_ref(gw_txn_catalog(p->session));
+	struct cl_catalog *now =
+	    gw_catalog_retain(gw_txn_catalog(p->session), p->arena);
 	const struct cl_object *o = cl_find(now, kind, id);
 	struct sql_env env = p->env;
 	const struct gw_dependency *d;
 	struct gw_depend_walk *w;
 
-	cl_catalog_keep(now, p->arena);
 	env.catalog = now;
 	/* A change outside a transaction has kept all values valid. */
 	if (!o || !gw_pending_active(&p->stmt) ||

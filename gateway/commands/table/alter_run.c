@@ -23,10 +23,10 @@ dropped_meanwhile(struct arena *a)
 struct err *
 gw_alter_refresh(struct gw_alter_run *x, uint32_t id)
 {
-	struct cl_catalog *now = cl_catalog_ref(gw_temp_newest(&x->p->stmt));
+	struct cl_catalog *now =
+	    gw_catalog_retain(gw_temp_newest(&x->p->stmt), x->a);
 	const struct cl_table *t = cl_catalog_table(now, id);
 
-	cl_catalog_keep(now, x->a);
 	if (!t)
 		return dropped_meanwhile(x->a);
 	x->p->env.catalog = now;

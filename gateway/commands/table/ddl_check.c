@@ -9,6 +9,7 @@
 #include "gateway/schema/pending.h"
 #include "gateway/schema/validation.h"
 #include "gateway/txn/temp.h"
+#include "gateway/worker/catalog.h"
 #include "sql/bind/check.h"
 
 static struct err *
@@ -56,13 +57,12 @@ static struct err *
 validate_rows(struct gw_stmt *s, struct arena *a, void *arg)
 {
 	const struct gw_alter_check *x = arg;
-	struct cl_catalog *now = cl_catalog_ref(gw_temp_newest(s));
+	struct cl_catalog *now = gw_catalog_retain(gw_temp_newest(s), a);
 	struct sql_validation v = {.table = cl_catalog_table(now, x->table)};
 	struct sql_env env = *x->env;
 	struct expr *condition;
 	bool violated;
 
-	cl_catalog_keep(now, a);
 	env.catalog = now;
 	if (x->not_valid)
 		return NULL;

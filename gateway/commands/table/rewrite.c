@@ -45,8 +45,7 @@ change(struct running *x, struct err *(*decide)(struct gw_change *, void *))
 	struct cl_catalog *now;
 
 	TRY(gw_change_run(x->stmt, x->r->arena, decide, x));
-	now = cl_catalog_ref(gw_temp_newest(x->stmt));
-	cl_catalog_keep(now, x->r->arena);
+	now = gw_catalog_retain(gw_temp_newest(x->stmt), x->r->arena);
 	x->stmt->catalog = x->env.catalog = now;
 	x->created = x->r->id != 0;
 	return x->created && !cl_catalog_table(now, x->r->id)

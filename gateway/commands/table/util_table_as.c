@@ -148,13 +148,13 @@ copy_rows(struct arena *a, struct sql_cursor *from, struct sql_inserter *to)
 static struct err *
 open_inserter(struct gw_portal *p, uint32_t table, struct sql_inserter **out)
 {
-	struct cl_catalog *now = cl_catalog_ref(gw_txn_catalog(p->session));
+	struct cl_catalog *now =
+	    gw_catalog_retain(gw_txn_catalog(p->session), p->arena);
 	struct sql_env *env = arena_dup(p->arena, &p->env, sizeof *env);
 	const struct cl_table *t = cl_catalog_table(now, table);
 	const struct sql_copy all_columns = {.n_columns = 0};
 	uint32_t *ids, n;
 
-	cl_catalog_keep(now, p->arena);
 	env->catalog = now;
 	if (!t)
 		return ERR(p->arena, ERRCODE_UNDEFINED_TABLE,

@@ -45,15 +45,6 @@ check_ev(void *arg, struct arena *a)
 	return gw_stmt_check(u->waiting, a);
 }
 
-static struct cl_catalog *
-pin_catalog(const struct gw_worker *w, struct arena *a)
-{
-	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
-
-	cl_catalog_keep(c, a);
-	return c;
-}
-
 static const struct cl_table *
 next_unverified(const struct cl_catalog *c, size_t *at)
 {
@@ -158,7 +149,8 @@ verify_and_rebuild(struct gw_client *client, struct arena *a,
 
 	TRY(gw_client_query(client, a,
 	    arena_printf(a, "REINDEX (VERIFY) TABLE %s", name), NULL));
-	t = cl_catalog_table(pin_catalog(client->worker, a), t->id);
+	t = cl_catalog_table(
+	    gw_catalog_retain_now(client->worker->catalog, a), t->id);
 	if (!t || !(t->unverified & t->outdated & CL_RESULT_INDEXES))
 		return NULL;
 	return gw_client_query(
@@ -243,7 +235,8 @@ bind_schema(struct upgrader *u, struct arena *a, const struct cl_catalog *c,
 static struct err *
 bind_schemas(struct upgrader *u, struct arena *a)
 {
-	const struct cl_catalog *c = pin_catalog(u->owner.worker, a);
+	const struct cl_catalog *c =
+	    gw_catalog_retain_now(u->owner.worker->catalog, a);
 	struct arena *own = arena_new(a, "schema");
 	const struct cl_schema *s;
 	struct err *first = NULL;
@@ -283,7 +276,8 @@ run_locked(struct upgrader *u, struct arena *a)
 	TRY(convert(u, a));
 	first = bind_schemas(u, a);
 	for (size_t at = 0;; arena_reset(own)) {
-		const struct cl_catalog *c = pin_catalog(u->owner.worker, own);
+		const struct cl_catalog *c =
+		    gw_catalog_retain_now(u->owner.worker->catalog, own);
 		const struct cl_table *t = next_unverified(c, &at);
 		struct err *e;
 
@@ -375,7 +369,8 @@ complete(struct gw_portal *p)
 static void
 warn_of_outdated(struct gw_portal *p)
 {
-	const struct cl_catalog *c = pin_catalog(p->stmt.worker, p->arena);
+	const struct cl_catalog *c =
+	    gw_catalog_retain_now(p->stmt.worker->catalog, p->arena);
 	const struct cl_object *o, *db;
 
 	for (size_t at = 0; (o = cl_each(c, CL_TABLE, &at));)
@@ -394,7 +389,8 @@ warn_of_outdated(struct gw_portal *p)
 static void
 warn_of_overridable(struct gw_portal *p)
 {
-	const struct cl_catalog *c = pin_catalog(p->stmt.worker, p->arena);
+	const struct cl_catalog *c =
+	    gw_catalog_retain_now(p->stmt.worker->catalog, p->arena);
 	const struct cl_object *db;
 
 	for (size_t at = 0; (db = cl_each(c, CL_DATABASE, &at));) {

@@ -485,8 +485,7 @@ replace_table(struct gw_direct_copy *c)
 	e = gw_rewrite_run(&p->stmt, r, &id);
 	p->stmt.pending->begins_load = false;
 	TRY(e);
-	now = cl_catalog_ref(gw_temp_newest(&p->stmt));
-	cl_catalog_keep(now, p->arena);
+	now = gw_catalog_retain(gw_temp_newest(&p->stmt), p->arena);
 	c->env = p->env;
 	p->stmt.catalog = c->env.catalog = with_planned_routines(p, now);
 	c->to = cl_catalog_table(c->env.catalog, id);

@@ -218,12 +218,6 @@ lock_once(
 	return gw_lock_among_users(&r);
 }
 
-static void
-unref_catalog(void *catalog)
-{
-	cl_catalog_unref(catalog);
-}
-
 /* The previous holder may have dropped, renamed or replaced the table. */
 static struct err *
 lock_name(struct gw_session *s, struct gw_portal *p, const struct sql_name *n)
@@ -242,7 +236,7 @@ lock_name(struct gw_session *s, struct gw_portal *p, const struct sql_name *n)
 		newest = gw_txn_catalog(s);
 		if (newest == p->env.catalog)
 			return NULL;
-		arena_cleanup(p->arena, unref_catalog, cl_catalog_ref(newest));
+		cl_catalog_keep(cl_catalog_ref(newest), p->arena);
 		gw_session_env(s, newest, &p->ex, p->path, &p->env);
 	}
 }

@@ -149,12 +149,11 @@ static struct err *
 rewrite(struct gw_portal *p, uint32_t table, bool *busy)
 {
 	struct arena *a = arena_new(p->arena, "vacuum");
-	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(&p->stmt));
+	struct cl_catalog *c = gw_catalog_retain(gw_temp_newest(&p->stmt), a);
 	const struct cl_table *t = cl_catalog_table(c, table);
 	struct sql_env env = p->env;
 	struct err *e = NULL;
 
-	cl_catalog_keep(c, a);
 	env.catalog = c;
 	*busy = false;
 	if (t && gw_maintenance_option(p, "skip_locked"))

@@ -179,10 +179,8 @@ check_concurrently(
 static void
 renew_catalog(struct gw_portal *p)
 {
-	struct cl_catalog *now = cl_catalog_ref(gw_txn_catalog(p->session));
-
-	cl_catalog_keep(now, p->arena);
-	p->env.catalog = now;
+	p->env.catalog =
+	    gw_catalog_retain(gw_txn_catalog(p->session), p->arena);
 }
 
 /* A TRUNCATE or rewrite of a source changes the view's references to it. So
@@ -313,10 +311,10 @@ struct err *
 gw_matview_fill(
     struct gw_portal *p, uint32_t view, const struct gw_table_query *query)
 {
-	struct cl_catalog *c = cl_catalog_ref(gw_txn_catalog(p->session));
+	struct cl_catalog *c =
+	    gw_catalog_retain(gw_txn_catalog(p->session), p->arena);
 	struct filling f = {p, cl_catalog_table(c, view), query};
 
-	cl_catalog_keep(c, p->arena);
 	if (!f.view)
 		return gw_propose_stale(&p->stmt, p->arena);
 	return gw_maintain(p->arena, &p->env, f.view, fill_as_owner_ev, &f);

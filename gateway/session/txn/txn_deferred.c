@@ -50,8 +50,7 @@ run_checks(struct gw_session *s, struct gw_portal *p, uint32_t constraint)
 			tries = 0;
 		}
 		(void)gw_catalog_confirm(s->w->catalog, p->stmt.deadline_us);
-		now = cl_catalog_ref(gw_txn_catalog(s));
-		cl_catalog_keep(now, p->arena);
+		now = gw_catalog_retain(gw_txn_catalog(s), p->arena);
 		p->stmt.catalog = p->env.catalog = now;
 	}
 }

@@ -189,8 +189,7 @@ begin_block(struct gw_session *s, struct gw_portal *p)
 		return e;
 	}
 	snap->lasting = true;
-	catalog = cl_catalog_ref(gw_catalog_now(s->w->catalog));
-	cl_catalog_keep(catalog, snap->arena);
+	catalog = gw_catalog_retain_now(s->w->catalog, snap->arena);
 	snap->catalog = catalog;
 	snap->catalog_is_complete = snap->confirmed == snap->kept.stamp;
 	s->snapshot = snap;

@@ -36,14 +36,13 @@ static struct err *
 emit_nodes(struct gw_fill *f, struct gw_stmt *stmt)
 {
 	struct cl_catalog *c =
-	    cl_catalog_ref(gw_catalog_now(stmt->worker->catalog));
+	    gw_catalog_retain_now(stmt->worker->catalog, f->arena);
 	struct cl_secrets_get get = {0};
 	struct gw_question q = {
 	    CL_MSG_SECRETS_GET, CL_MSG_SECRETS, &get, gw_facts_deadline(stmt)};
 	const struct gw_asked *all;
 	uint32_t n;
 
-	cl_catalog_keep(c, f->arena);
 	all = gw_facts_ask(stmt->worker, f->arena, &q, &n);
 	for (uint32_t i = 0; i < n; i++) {
 		struct str alias =

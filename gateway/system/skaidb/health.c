@@ -173,11 +173,10 @@ void
 gw_health_survey(struct gw_worker *w, struct gw_counted_tables *counted)
 {
 	struct arena *a = arena_new(w->world->arena, "survey");
-	struct cl_catalog *c = cl_catalog_ref(gw_catalog_now(w->catalog));
+	struct cl_catalog *c = gw_catalog_retain_now(w->catalog, a);
 	bool all_up =
 	    metric_total(M_CLUSTER_NODES_UP) == metric_total(M_CLUSTER_NODES);
 
-	cl_catalog_keep(c, a);
 	if (cl_catalog_cluster(c)) {
 		const struct cl_survey *s = gw_survey(w, a, c,
 		    world_mono_us(w->world) +

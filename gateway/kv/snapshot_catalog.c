@@ -54,20 +54,12 @@ shows_change(const struct gw_everyone *all)
 	return false;
 }
 
-static uint64_t
-wait_until(const struct gw_stmt *s)
-{
-	uint64_t until = world_mono_us(s->worker->world) + WAIT_US;
-
-	return until < s->deadline_us ? until : s->deadline_us;
-}
-
 static bool
 ask_replicas(struct gw_stmt *s, struct arena *parent)
 {
 	static const struct cl_newest_get get;
 	struct arena *a = arena_new(parent, "catalog round");
-	uint64_t until = wait_until(s);
+	uint64_t until = gw_stmt_within(s, WAIT_US);
 	struct gw_everyone all;
 	bool confirmed;
 
@@ -95,7 +87,8 @@ confirm(struct gw_stmt *s, struct arena *a)
 		/* Only a leader can decide a change that no node has applied.
 		 */
 		if (gw_catalog_shown(c) <= known ||
-		    !gw_catalog_wait(c, gw_catalog_shown(c), wait_until(s)))
+		    !gw_catalog_wait(
+			c, gw_catalog_shown(c), gw_stmt_within(s, WAIT_US)))
 			break;
 	}
 	return gw_catalog_confirm(c, s->deadline_us);

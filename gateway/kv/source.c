@@ -285,12 +285,6 @@ row_values(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 	return e || !types_known(what, out->vals) ? outgrown(src, a) : NULL;
 }
 
-static struct err *
-breathe(void *arg, struct arena *a)
-{
-	return gw_stmt_breathe(arg, a);
-}
-
 /* A filter is immutable and needs no session, but it may take long. */
 static struct err *
 test_filter(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
@@ -300,7 +294,7 @@ test_filter(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 	struct ex_ctx ctx = {
 	    .arena = a, .env = &env, .row = vals, .n_row = in->what->n_columns};
 
-	env.breathe = breathe;
+	env.breathe = gw_stmt_breathe_ev;
 	env.arg = src->stmt;
 	TRY(ex_test(&ctx, in->filter, passes));
 	src->base.unreturned->removed += !*passes;

@@ -82,6 +82,12 @@ by_pk(const void *left, const void *right)
 	return str_cmp(x->pk, y->pk);
 }
 
+static void
+drop_repeated(struct gw_entry_scan *x)
+{
+	x->n = (uint32_t)order_distinct(x->list, x->n, sizeof *x->list, by_pk);
+}
+
 /* The search for children reads the newest rows, with their parents locked. If
  * the index has only the foreign key's columns, no entry can then enter or move
  * within the ranges. Otherwise one group has to read all of them at one moment.

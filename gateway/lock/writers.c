@@ -77,10 +77,9 @@ ask_holders(const struct awaiting *w, struct doubt *ds, uint32_t n)
 	struct cl_row_holders_get m = {.table = w->what->table->id,
 	    .keys = NEW_N(a, struct cl_link_key, n),
 	    .n_keys = n};
-	uint64_t until = world_mono_us(s->worker->world) + ANSWER_US;
 	const struct gw_letter letter = {.kind = CL_MSG_ROW_HOLDERS_GET,
 	    .msg = &m,
-	    .deadline_us = until < s->deadline_us ? until : s->deadline_us};
+	    .deadline_us = gw_stmt_within(s, ANSWER_US)};
 	const struct cl_relay_sent *sent = NULL;
 	bool answered;
 

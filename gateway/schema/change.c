@@ -175,21 +175,13 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 	return NULL;
 }
 
-static uint64_t
-news_until(const struct gw_stmt *s)
-{
-	uint64_t until = world_mono_us(s->worker->world) + NEWS_US;
-
-	return until < s->deadline_us ? until : s->deadline_us;
-}
-
 /* Another gateway may have made or dropped what this one does not know of. */
 static bool
 is_behind(const struct gw_stmt *s, uint64_t version)
 {
 	struct gw_catalog *catalog = s->worker->catalog;
 
-	return gw_catalog_confirm(catalog, news_until(s)) &&
+	return gw_catalog_confirm(catalog, gw_stmt_within(s, NEWS_US)) &&
 	       gw_catalog_version(catalog) > version;
 }
 
@@ -206,7 +198,7 @@ gw_change_await_winner(
 		(void)gw_stmt_backoff(s, tries);
 	else
 		gw_catalog_refresh(catalog);
-	(void)gw_catalog_wait(catalog, version + 1, news_until(s));
+	(void)gw_catalog_wait(catalog, version + 1, gw_stmt_within(s, NEWS_US));
 	return gw_stmt_check(s, a);
 }
 

@@ -184,16 +184,13 @@ mark_groups(const struct fence *f, const struct batch *b)
 static void
 warn(struct gw_change *ch)
 {
-	struct gw_ops *ops = ch->stmt->ops;
 	struct err *e = err_detail(ERR(ch->own, ERRCODE_WARNING,
 				       "tables were dropped, but not all of "
 				       "their shards could be notified"),
 	    "Nodes that are cut off may accept writes to these tables until "
 	    "they reconnect. Those writes are discarded.");
 
-	e->severity = ERR_WARNING;
-	if (ops->notice)
-		ops->notice(ops->notice_arg, e);
+	gw_stmt_notice(ch->stmt, ERR_WARNING, e);
 }
 
 void

@@ -305,13 +305,6 @@ gw_pending_cut(struct gw_pending *p, struct arena *a, uint32_t mark)
 
 /* ---- COMMIT and ROLLBACK ---- */
 
-static bool
-is_unknown(const struct err *e)
-{
-	return err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
-	       err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
-}
-
 /* Precedes the decision. Readers trust the partitions in a leased catalog that
  * has no hold on them (session/txn/partition_snapshot.c). */
 static void
@@ -375,7 +368,7 @@ gw_pending_prepare(
 	e = gw_events_write_excess(p, a);
 	if (!e)
 		e = gw_pending_seal(s, a);
-	if (is_unknown(e) || err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+	if (gw_is_unknown_outcome(e) || err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
 		return gw_commit_retry(
 		    a, "the catalog leader did not answer", NULL);
 	TRY(e);
@@ -433,7 +426,7 @@ publish(struct gw_pending *p, struct arena *a)
 		e = NULL;
 	else if (!e)
 		e = found ? NULL : gw_pending_lost(a);
-	else if (!is_unknown(e))
+	else if (!gw_is_unknown_outcome(e))
 		e = gw_commit_retry(a, e->message, e->detail);
 	else
 		e = p->block ? gw_commit_unknown(a, e) : err_copy(a, e);
@@ -444,7 +437,7 @@ publish(struct gw_pending *p, struct arena *a)
 struct err *
 gw_pending_commit(struct gw_pending *p, struct arena *a, struct err *e)
 {
-	bool undecided = p->by_rows && is_unknown(e);
+	bool undecided = p->by_rows && gw_is_unknown_outcome(e);
 
 	/* Undoing the changes has dropped the transaction's own tables. */
 	if (e && err_is(e, ERRCODE_UNDEFINED_TABLE) && gw_pending_check(p, a))

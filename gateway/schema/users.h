@@ -82,6 +82,5 @@ uint32_t gw_gate_each_redefined(const struct gw_gate *g, size_t *at);
 /* Lets new users in at each worker that has this worker's catalog version, and
  * clears *g, which may be NULL already. Does not yield. */
 void gw_gate_open(struct gw_gate **g);
-/* For sorting struct cl_relation_uses. */
 
 #endif

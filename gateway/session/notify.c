@@ -483,9 +483,7 @@ gw_notify_end(struct gw_session *s, bool committed, const struct err *e)
 	if (committed) {
 		apply_subscriptions(y);
 		ticket = publish(y, false);
-	} else if (y->commit.number &&
-		   (err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN) ||
-		       err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))) {
+	} else if (y->commit.number && gw_is_unknown_outcome(e)) {
 		(void)publish(y, true);
 	}
 	gw_notify_retract(s);

@@ -318,9 +318,7 @@ gw_stored_checkpoint(struct gw_stored *x, struct arena *a)
 static bool
 is_left_to_others(const struct gw_stored *x, const struct err *e)
 {
-	if (x->task->stmt->worker->stopping ||
-	    err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
-	    err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
+	if (x->task->stmt->worker->stopping || gw_is_unknown_outcome(e))
 		return true;
 	if (!x->resumed || fiber_cancelled(fiber_self()) ||
 	    (x->claimed && x->record.stalls > GW_STALLS_MAX))

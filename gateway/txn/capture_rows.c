@@ -325,7 +325,6 @@ entry_of(const struct gw_captured *x, const struct edit *e)
 static struct err *
 admit_cycle(struct gw_captured *x)
 {
-	const struct gw_ops *ops = x->os->src.stmt->ops;
 	struct err *e;
 
 	if (x->has_cycle)
@@ -343,9 +342,7 @@ admit_cycle(struct gw_captured *x)
 	    "a swap of unique values in table \"%.*s\" is replicated as a "
 	    "delete and an insert",
 	    STR_FMT(x->table->name));
-	e->severity = ERR_WARNING;
-	if (ops->notice)
-		ops->notice(ops->notice_arg, e);
+	gw_stmt_notice(x->os->src.stmt, ERR_WARNING, e);
 	return NULL;
 }
 

@@ -129,12 +129,6 @@ gw_superseded_shield(struct gw_overlay_source *os, struct arena *a,
 	return NULL;
 }
 
-static struct err *
-breathe_ev(void *stmt, struct arena *a)
-{
-	return gw_stmt_breathe(stmt, a);
-}
-
 struct err *
 gw_superseded_recheck(struct gw_stmt *s, struct arena *a,
     const struct expr *recheck, const struct val *row, uint32_t n)
@@ -144,7 +138,7 @@ gw_superseded_recheck(struct gw_stmt *s, struct arena *a,
 	    .arena = a, .env = &env, .row = row, .n_row = n};
 	bool passes;
 
-	env.breathe = breathe_ev;
+	env.breathe = gw_stmt_breathe_ev;
 	env.arg = s;
 	TRY(ex_test(&ctx, recheck, &passes));
 	/* The row has counted towards the scan's limit, so it cannot be

@@ -12,9 +12,7 @@ gw_warn_shortened(const struct gw_stmt *s, struct arena *a, const char *items,
 	    ERR(a, ERRCODE_WARNING, "the list of %s may be incomplete", items),
 	    "Each %s reports at most %u.", source, limit);
 
-	e->severity = ERR_WARNING;
-	if (s->ops->notice)
-		s->ops->notice(s->ops->notice_arg, e);
+	gw_stmt_notice(s, ERR_WARNING, e);
 }
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "base/fiber.h"
 #include "base/memory.h"
+#include "base/order.h"
 #include "base/priority.h"
 #include "gateway/worker/worker.h"
 
@@ -67,6 +68,21 @@ gw_stmt_progress(struct gw_stmt *s)
 	    world_mono_us(w->world) + w->conf->statement_timeout_us;
 	if (s->deadline_us > s->end_us)
 		s->deadline_us = s->end_us;
+}
+
+uint64_t
+gw_stmt_within(const struct gw_stmt *s, uint64_t us)
+{
+	return u64_min(world_mono_us(s->worker->world) + us, s->deadline_us);
+}
+
+void
+gw_stmt_notice(
+    const struct gw_stmt *s, enum err_severity severity, struct err *e)
+{
+	e->severity = severity;
+	if (s->ops->notice)
+		s->ops->notice(s->ops->notice_arg, e);
 }
 
 struct err *
@@ -156,6 +172,12 @@ gw_stmt_breathe(struct gw_stmt *s, struct arena *a)
 	}
 	gw_stmt_progress(s);
 	return gw_stmt_check(s, a);
+}
+
+struct err *
+gw_stmt_breathe_ev(void *stmt, struct arena *a)
+{
+	return gw_stmt_breathe(stmt, a);
 }
 
 struct err *

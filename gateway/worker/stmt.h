@@ -169,6 +169,11 @@ void gw_stmt_end_by(struct gw_stmt *s, uint64_t end_us);
  * or sent something. What comes next has all the time again that the gateway
  * allows, within the statement's own. */
 void gw_stmt_progress(struct gw_stmt *s);
+/* The time `us` from now, or the statement's deadline if that is earlier. */
+uint64_t gw_stmt_within(const struct gw_stmt *s, uint64_t us);
+/* Sends `e` with that severity to the client, if the statement has one. */
+void gw_stmt_notice(
+    const struct gw_stmt *s, enum err_severity severity, struct err *e);
 
 /* Whether the newest known catalog has at least that feature level. */
 bool gw_has_level(const struct gw_stmt *s, uint32_t level);
@@ -198,6 +203,7 @@ struct err *gw_stmt_check(struct gw_stmt *s, struct arena *a);
 /* For long computations, which count as progress: 57014 only after a cancel or
  * statement_timeout. It may yield to the worker's other fibers. */
 struct err *gw_stmt_breathe(struct gw_stmt *s, struct arena *a);
+struct err *gw_stmt_breathe_ev(void *stmt, struct arena *a); /* as a callback */
 bool gw_stmt_cancelled(const struct gw_stmt *s);
 /* 57P03 saying why the group or node could not be reached in time; 57014 when
  * the user cancelled, or that time was statement_timeout. */
@@ -217,5 +223,13 @@ struct err *gw_stmt_away_error(struct gw_stmt *s, struct arena *a);
 bool gw_stmt_backoff(struct gw_stmt *s, unsigned n);
 /* When try n+1 may start, for who waits by itself. */
 uint64_t gw_stmt_retry_at(struct gw_stmt *s, unsigned n);
+
+/* Whether the failed write may have been applied. `e` may be NULL. */
+static inline bool
+gw_is_unknown_outcome(const struct err *e)
+{
+	return err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
+	       err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN);
+}
 
 #endif

@@ -128,14 +128,6 @@ not_rebuilt(const struct check *c, struct str why)
 	    "Follow the manual's recovery procedure for a damaged file.");
 }
 
-static void
-warn(struct gw_stmt *s, struct err *e)
-{
-	e->severity = ERR_WARNING;
-	if (s->ops->notice)
-		s->ops->notice(s->ops->notice_arg, e);
-}
-
 /* The node checks the same pages again, and restarts instead of answering. */
 static struct err *
 rebuild(struct check *c, struct node *n, struct gw_page_repair *r)
@@ -152,7 +144,8 @@ rebuild(struct check *c, struct node *n, struct gw_page_repair *r)
 	}
 	if (n->damaged->obstacle.len)
 		return not_rebuilt(c, n->damaged->obstacle);
-	warn(c->stmt, damage_error(c, "rebuilding the node"));
+	gw_stmt_notice(
+	    c->stmt, ERR_WARNING, damage_error(c, "rebuilding the node"));
 	while (cl_find(gw_catalog_now(now), CL_MEMBER, n->member->id))
 		if (!gw_catalog_wait(
 			now, gw_catalog_version(now) + 1, c->stmt->deadline_us))

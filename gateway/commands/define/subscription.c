@@ -46,18 +46,12 @@ read_clauses(struct command *c)
 /* ---- the publisher ---- */
 
 static struct err *
-keep_waiting(void *stmt, struct arena *a)
-{
-	return gw_stmt_breathe(stmt, a);
-}
-
-static struct err *
 connect_publisher(struct command *c)
 {
 	struct gw_portal *p = c->p;
 
 	c->client = gw_client_new(p->stmt.worker, p->arena);
-	c->client->waiting = keep_waiting;
+	c->client->waiting = gw_stmt_breathe_ev;
 	c->client->arg = &p->stmt;
 	return gw_publisher_connect(
 	    c->client, p->arena, p->env.catalog, &c->wanted);
@@ -227,13 +221,6 @@ decide_alter(struct gw_change *ch, void *arg)
 
 /* ---- CREATE ---- */
 
-static bool
-is_unknown(const struct err *e)
-{
-	return err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN) ||
-	       err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN);
-}
-
 /* A slot without a subscription would fill the publisher's disk. */
 static void
 take_slot_back(struct command *c)
@@ -266,7 +253,7 @@ subscribe(struct command *c)
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 		    "created replication slot \"%.*s\" on publisher",
 		    STR_FMT(c->wanted.slot));
-	else if (c->how.create_slot && !is_unknown(e))
+	else if (c->how.create_slot && !gw_is_unknown_outcome(e))
 		take_slot_back(c);
 	else if (!c->how.connect && !e)
 		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,

@@ -115,9 +115,7 @@ notice(struct gw_stmt *s, struct arena *a, const struct cl_table *t)
 	struct err *e = ERR(a, ERRCODE_SUCCESSFUL_COMPLETION,
 	    "truncate cascades to table \"%.*s\"", STR_FMT(t->name));
 
-	e->severity = ERR_NOTICE;
-	if (s->ops->notice)
-		s->ops->notice(s->ops->notice_arg, e);
+	gw_stmt_notice(s, ERR_NOTICE, e);
 }
 
 /* RESTART IDENTITY requires ownership of the sequences. */

@@ -280,8 +280,7 @@ gw_table_query_run(
 	if (e && gw_pending_active(&p->stmt))
 		return e;
 	/* The table may hold the only copy of rows that the query deleted. */
-	if (err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
-	    err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN))
+	if (gw_is_unknown_outcome(e))
 		return err_hint(e, "The table exists, and contains either all "
 				   "of the rows or none.");
 	if (e)

@@ -514,8 +514,7 @@ gw_txn_cut(struct gw_session *s, const struct gw_txn_mark *m)
 static bool
 outcome_is_known(const struct err *e)
 {
-	return !e || !(err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN) ||
-			 err_is(e, ERRCODE_TRANSACTION_RESOLUTION_UNKNOWN) ||
+	return !e || !(gw_is_unknown_outcome(e) ||
 			 err_is(e, ERRCODE_CANNOT_CONNECT_NOW));
 }
 

@@ -182,11 +182,7 @@ struct err *
 gw_counts_for(struct gw_stmt *s, struct arena *a, uint32_t table,
     struct gw_table_count **counts, uint32_t *n, uint32_t *missing)
 {
-	uint64_t deadline_us = world_mono_us(s->worker->world) + WAIT_US;
-
-	return ask(s, a, table,
-	    deadline_us < s->deadline_us ? deadline_us : s->deadline_us, counts,
-	    n, missing);
+	return ask(s, a, table, gw_stmt_within(s, WAIT_US), counts, n, missing);
 }
 
 struct err *

@@ -97,9 +97,7 @@ gw_facts_members_in_full(struct gw_worker *w, struct arena *a,
 uint64_t
 gw_facts_deadline(const struct gw_stmt *s)
 {
-	uint64_t until = world_mono_us(s->worker->world) + INFO_ANSWER_US;
-
-	return until < s->deadline_us ? until : s->deadline_us;
+	return gw_stmt_within(s, INFO_ANSWER_US);
 }
 
 void

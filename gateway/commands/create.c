@@ -1,7 +1,9 @@
 #include "gateway/commands/create.h"
 
+#include "cluster/catalog_kind.h"
 #include "expr/text/collation.h"
 #include "gateway/routine/as_owner.h"
+#include "gateway/schema/ddl_object.h"
 #include "gateway/session/identity.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
@@ -67,6 +69,21 @@ gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
 		    "cannot create temporary relation in non-temporary schema");
 	*schema = o->id;
 	return gw_may(&p->stmt, p->arena, CL_SCHEMA, o->id, CL_CREATE);
+}
+
+struct err *
+gw_move_to_schema(
+    struct gw_portal *p, const struct cl_object *o, const char *to)
+{
+	struct sql_name name = {
+	    .schema = to, .name = arena_cstr(p->arena, cl_object_label(o))};
+	uint32_t schema;
+
+	TRY(gw_creation_schema(p, &name, false, &schema));
+	if (cl_id_is_temp(o->id) || cl_id_is_temp(schema))
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot move objects into or out of temporary schemas");
+	return gw_ddl_set_schema(&p->stmt, p->arena, o, schema);
 }
 
 struct err *

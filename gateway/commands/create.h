@@ -9,6 +9,9 @@
  * privilege; pg_temp is created if it is needed.  Errors have no position. */
 struct err *gw_creation_schema(struct gw_portal *p, const struct sql_name *n,
     bool temporary, uint32_t *schema);
+/* Runs SET SCHEMA. 0A000 if the old or the new schema is temporary. */
+struct err *gw_move_to_schema(
+    struct gw_portal *p, const struct cl_object *o, const char *to);
 /* 42P16, for an option that places the rows of a temporary table. */
 struct err *gw_temp_has_no_placement(struct arena *a);
 /* 42701 if two of the columns have one name, 42P16 for a pseudo-type. */

@@ -214,19 +214,13 @@ gw_exchange_lose(
 	    "Retry the statement.");
 }
 
-static void
-abandon_ev(void *arg)
-{
-	gw_call_abandon(arg, NULL);
-}
-
 struct gw_exchange_call *
 gw_exchange_call_new(struct gw_exchange *x)
 {
 	struct gw_exchange_call *c = NEW(x->arena, struct gw_exchange_call);
 
 	c->call.arena = arena_new(x->arena, "reply");
-	arena_cleanup(x->arena, abandon_ev, &c->call);
+	arena_cleanup(x->arena, gw_call_abandon_ev, &c->call);
 	list_push(&x->calls, &c->link);
 	return c;
 }

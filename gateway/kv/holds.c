@@ -153,3 +153,9 @@ gw_hold_drop(struct gw_kept *k)
 	if (list_linked(&k->link))
 		list_del(&k->link);
 }
+
+void
+gw_hold_drop_ev(void *kept)
+{
+	gw_hold_drop(kept);
+}

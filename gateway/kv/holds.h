@@ -27,5 +27,6 @@ void gw_hold_keep(struct gw_worker *w, struct gw_kept *k, bool soon);
 /* In a fiber: keeps it as well, and returns when the nodes have been told. */
 void gw_hold_keep_now(struct gw_worker *w, struct gw_kept *k);
 void gw_hold_drop(struct gw_kept *k);
+void gw_hold_drop_ev(void *kept); /* for arena_cleanup */
 
 #endif

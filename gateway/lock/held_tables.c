@@ -174,12 +174,6 @@ gw_rowlocks_imply(struct gw_rowlocks *l, uint32_t table, unsigned strength)
 }
 
 static void
-abandon_call(void *call)
-{
-	gw_call_abandon(call, NULL);
-}
-
-static void
 list_writer(struct gw_rowlocks *l)
 {
 	if (!l->listed)
@@ -203,7 +197,7 @@ begin_note(struct gw_rowlocks *l, uint32_t member, struct cl_table_lock m)
 	m.step = CL_NOTE_INSERT;
 	call = NEW(l->arena, struct gw_call);
 	*call = (struct gw_call){.arena = l->arena, .wake = &l->noted};
-	arena_cleanup(l->arena, abandon_call, call);
+	arena_cleanup(l->arena, gw_call_abandon_ev, call);
 	list_writer(l);
 	gw_rowlocks_at(l, member);
 	gw_call_begin(

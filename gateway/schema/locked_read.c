@@ -33,16 +33,6 @@ find(const struct gw_pending *p, uint32_t id)
 	return l;
 }
 
-/* ROLLBACK TO may have released the lock. */
-static bool
-is_locked(const struct gw_stmt *s, uint32_t id)
-{
-	for (int m = CL_SHARE; s->locks && m <= CL_ACCESS_EXCLUSIVE; m++)
-		if (gw_rowlocks_has_table(s->locks, id, (enum cl_table_mode)m))
-			return true;
-	return false;
-}
-
 void
 gw_locked_read_begin(
     struct gw_stmt *s, const struct cl_table *t, enum cl_table_mode mode)
@@ -50,7 +40,7 @@ gw_locked_read_begin(
 	struct gw_pending *p = s->pending;
 	struct gw_locked_table *l;
 
-	if (!p || t->partitioning.strategy || is_locked(s, t->id) ||
+	if (!p || t->partitioning.strategy || gw_pending_has_locked(s, t->id) ||
 	    !gw_has_level(s, CL_FEATURE_CATALOG_FRESHNESS))
 		return;
 	if (!p->undo_arena)
@@ -74,8 +64,9 @@ gw_locked_read_needs_leader(const struct gw_stmt *s)
 
 	if (!p || mutate("locked_read_stale"))
 		return false;
+	/* ROLLBACK TO may have released a lock. */
 	for (const struct gw_locked_table *l = p->locked; l; l = l->next)
-		if (is_locked(s, l->id))
+		if (gw_pending_has_locked(s, l->id))
 			return true;
 	return p->n_undo > 0;
 }
@@ -88,7 +79,7 @@ note_table(struct gw_stmt *s, struct arena *a, uint32_t id)
 	struct gw_locked_table *l = find(s->pending, id);
 	struct gw_snapshot *snap = s->snapshot;
 
-	if (!l || !is_locked(s, id))
+	if (!l || !gw_pending_has_locked(s, id))
 		return NULL;
 	if (!snap->kept.stamp)
 		TRY(gw_snapshot_take(snap, s, a, 0));
@@ -262,7 +253,7 @@ gw_locked_read_validate(
 	if (mutate("table_lock_trusted"))
 		return NULL;
 	for (const struct gw_locked_table *l = p->locked; l; l = l->next)
-		if (l->read && is_locked(s, l->id) &&
+		if (l->read && gw_pending_has_locked(s, l->id) &&
 		    (wrote || p->n_undo || reader_relies(a, env, l)))
 			TRY(validate(s, a, l, wrote));
 	return NULL;

@@ -31,12 +31,6 @@ struct gw_descriptors {
 
 /* ---- read views ---- */
 
-static void
-release_overlay(void *overlay)
-{
-	gw_overlay_unref(overlay);
-}
-
 static struct err *
 take_snapshot(struct gw_session *s, struct arena *a,
     const struct gw_snapshot *like, struct gw_snapshot *snap)
@@ -68,7 +62,7 @@ gw_read_view_new(struct gw_session *s, struct arena *a,
 	p->run->refs = 1;
 	p->run->view = gw_overlay_now(s->overlay);
 	gw_overlay_ref(s->overlay);
-	arena_cleanup(own, release_overlay, s->overlay);
+	arena_cleanup(own, gw_overlay_unref_ev, s->overlay);
 	if ((newest || !of_block) && gw_snapshots_possible(s->w)) {
 		p->run->snapshot = gw_snapshot_new(own, s->w);
 		e = take_snapshot(s, a, caller ? caller->run->snapshot : NULL,

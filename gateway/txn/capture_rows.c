@@ -254,12 +254,7 @@ is_checked_at_once(const struct sql_write *w)
 static struct str
 value_of(struct arena *a, const struct sql_write *w)
 {
-	struct buf b;
-
-	buf_init(&b, a);
-	buf_be32(&b, w->table->id);
-	buf_str(&b, w->key);
-	return buf_view(&b);
+	return gw_row_name(a, w->table->id, w->key);
 }
 
 /* The executor puts all deletions of a call before its inserts. */

@@ -106,6 +106,23 @@ gw_overlay_unref(struct gw_overlay *o)
 		arena_free(o->arena);
 }
 
+void
+gw_overlay_unref_ev(void *overlay)
+{
+	gw_overlay_unref(overlay);
+}
+
+struct str
+gw_row_name(struct arena *a, uint32_t table, struct str key)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_be32(&b, table);
+	buf_str(&b, key);
+	return buf_view(&b);
+}
+
 struct arena *
 gw_overlay_arena(struct gw_overlay *o)
 {

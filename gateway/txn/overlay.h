@@ -69,6 +69,10 @@ struct gw_overlay *gw_overlay_new(
 void gw_overlay_ref(struct gw_overlay *o);
 /* The last one frees it. NULL is fine. */
 void gw_overlay_unref(struct gw_overlay *o);
+void gw_overlay_unref_ev(void *overlay); /* for arena_cleanup */
+
+/* Returns a map key that identifies a row among those of all tables. */
+struct str gw_row_name(struct arena *a, uint32_t table, struct str key);
 
 /* Memory that lives as long as it does. */
 struct arena *gw_overlay_arena(struct gw_overlay *o);

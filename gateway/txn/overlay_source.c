@@ -373,12 +373,6 @@ static const struct sql_source_ops overlay_ops = {
     .change_row = change_at_leader,
 };
 
-static void
-unref_ev(void *arg)
-{
-	gw_overlay_unref(arg);
-}
-
 struct sql_source *
 gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
     const struct gw_overlay_rules *rules, const struct sql_env *env)
@@ -412,7 +406,7 @@ gw_overlay_source_new(struct arena *a, struct gw_stmt *s, struct gw_overlay *o,
 	/* A statement's own one lasts as long as `a`. */
 	if (rules->applied == GW_AT_COMMIT) {
 		gw_overlay_ref(o);
-		arena_cleanup(a, unref_ev, o);
+		arena_cleanup(a, gw_overlay_unref_ev, o);
 	}
 	return &os->src.base;
 }

@@ -25,7 +25,7 @@ struct attempt {
 	struct gw_stmt *stmt;
 	struct gw_overlay *overlay;
 	struct arena *arena, *batch;
-	struct map *overwritten; /* by row_name; NULL if there is none */
+	struct map *overwritten; /* by gw_row_name; NULL if there is none */
 	struct cl_catalog *catalog;
 	bool rereads;
 	/* The present batch, which is of one table. */
@@ -43,17 +43,6 @@ gw_overwrite_note(
 		return;
 	c->stamp = w->kind == SQL_INSERT ? NO_ROW : w->stamp;
 	gw_overlay_capture(o)->has_blind_writes = true;
-}
-
-static struct str
-row_name(struct arena *a, uint32_t table, struct str key)
-{
-	struct buf b;
-
-	buf_init(&b, a);
-	buf_be32(&b, table);
-	buf_str(&b, key);
-	return buf_view(&b);
 }
 
 /* ---- preconditions ---- */
@@ -158,7 +147,7 @@ adopt(struct attempt *x, struct gw_row_change *c, struct str row)
 	if (!x->overwritten)
 		x->overwritten = map_new(x->arena);
 	map_put(
-	    x->overwritten, row_name(x->batch, old->table->id, c->key), old);
+	    x->overwritten, gw_row_name(x->batch, old->table->id, c->key), old);
 }
 
 static struct err *
@@ -217,10 +206,10 @@ correct_ev(void *arg, struct arena *a, struct cl_journal_entry *e, bool *keep)
 
 	if (e->kind > CL_JOURNAL_DELETE || mutate("overwrite_uncorrected"))
 		return NULL;
-	old = map_get(x->overwritten, row_name(a, e->id, key));
+	old = map_get(x->overwritten, gw_row_name(a, e->id, key));
 	if (!old)
 		return NULL;
-	(void)map_del(x->overwritten, row_name(a, e->id, key));
+	(void)map_del(x->overwritten, gw_row_name(a, e->id, key));
 	TRY(read_whole(x->stmt, a, old, key, &e->old_row));
 	e->old_key = e->old_row.len ? key : STR_NONE;
 	e->unchanged = STR_NONE;

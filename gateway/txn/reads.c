@@ -129,17 +129,6 @@ has_room(struct gw_reads *r)
 	return !r->full;
 }
 
-static struct str
-row_name(struct arena *a, const struct cl_table *t, struct str key)
-{
-	struct buf name;
-
-	buf_init(&name, a);
-	buf_be32(&name, t->id);
-	buf_str(&name, key);
-	return buf_view(&name);
-}
-
 /* *out is NULL if the row is not recorded. */
 static struct err *
 remember(struct gw_reads *r, struct arena *a, const struct cl_table *t,
@@ -152,7 +141,7 @@ remember(struct gw_reads *r, struct arena *a, const struct cl_table *t,
 	/* No row can ever have such a key, and no message has room for it. */
 	if (key.len > CL_KEY_MAX - CL_KEY_PREFIX)
 		return NULL;
-	name = row_name(a, t, key);
+	name = gw_row_name(a, t->id, key);
 	*out = row = map_get(r->by_key, name);
 	if (row && row->key_only && stamp) {
 		row->key_only = false;
@@ -190,7 +179,8 @@ struct err *
 gw_reads_key(struct gw_reads *r, struct arena *a, const struct cl_table *t,
     struct str key, cl_stamp stamp)
 {
-	struct gw_read_row *row = map_get(r->by_key, row_name(a, t, key));
+	struct gw_read_row *row =
+	    map_get(r->by_key, gw_row_name(a, t->id, key));
 
 	if (!stamp)
 		return gw_reads_row(r, a, t, key, 0);

@@ -687,6 +687,12 @@ gw_call_abandon(struct gw_call *c, const char *why)
 		call_end(c, GW_UNKNOWN, why);
 }
 
+void
+gw_call_abandon_ev(void *call)
+{
+	gw_call_abandon(call, NULL);
+}
+
 enum gw_result
 gw_call_wait(struct gw_call *c, uint64_t deadline_us)
 {

@@ -119,6 +119,7 @@ enum gw_result gw_call_wait(struct gw_call *c, uint64_t deadline_us);
 /* Forgets it: done, as GW_NOT_SENT or GW_UNKNOWN; a late reply is dropped.
  * Nothing happens to a call that is new or done. */
 void gw_call_abandon(struct gw_call *c, const char *why);
+void gw_call_abandon_ev(void *call); /* for arena_cleanup */
 /* Unlinks all calls and wakes no fiber. After this, the worker's arenas may be
  * freed in any order, although their cleanups abandon calls. */
 void gw_peers_forget_calls(struct gw_peers *ps);

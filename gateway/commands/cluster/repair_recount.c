@@ -67,12 +67,6 @@ is_known(const struct node *n, const struct cl_wrong_rows *w)
 	       str_eq(last->end, w->end);
 }
 
-static void
-drop_ev(void *arg)
-{
-	gw_hold_drop(arg);
-}
-
 static struct node *
 node_of(struct gw_recounts *r, uint32_t member)
 {
@@ -83,7 +77,7 @@ node_of(struct gw_recounts *r, uint32_t member)
 	n = NEW(r->arena, struct node);
 	n->member = member;
 	buf_init(&n->position, r->arena);
-	arena_cleanup(r->arena, drop_ev, &n->history);
+	arena_cleanup(r->arena, gw_hold_drop_ev, &n->history);
 	map_put(r->nodes, MAP_KEY(&member), n);
 	return n;
 }
@@ -153,8 +147,8 @@ accept(void *arg, struct arena *a, struct gw_unit *u,
 	return NULL;
 }
 
-static struct err *
-failed(void *arg, struct gw_unit *u, struct err *e)
+struct err *
+gw_repair_skip_unreachable(void *arg, struct gw_unit *u, struct err *e)
 {
 	(void)arg;
 	(void)u;
@@ -170,7 +164,7 @@ gw_recounts_run(struct gw_recounts *r, struct gw_task *t, struct arena *a,
 	    .patience_us = GW_REPAIR_PATIENCE_US,
 	    .arg = r,
 	    .accept = accept,
-	    .failed = failed};
+	    .failed = gw_repair_skip_unreachable};
 	const struct cl_catalog *c =
 	    gw_catalog_retain_now(t->stmt->worker->catalog, a);
 	struct gw_phase *p = gw_phase_new(t, a, &def);

@@ -8,6 +8,7 @@
 
 struct gw_recounts;
 struct gw_session;
+struct gw_unit;
 
 struct gw_recounts *gw_recounts_new(struct arena *a);
 /* Continues the recounts that have not ended, of the nodes in `verified`. */
@@ -28,5 +29,8 @@ void gw_recounts_settle(struct gw_recounts *r, const struct cl_catalog *c);
 /* Warns of the rows that are tied or misplaced, and returns their number. */
 uint32_t gw_recounts_warn(const struct gw_recounts *r, struct gw_session *s,
     const struct cl_catalog *c);
+/* The `failed` callback of a phase that leaves out unreachable nodes. */
+struct err *gw_repair_skip_unreachable(
+    void *arg, struct gw_unit *u, struct err *e);
 
 #endif

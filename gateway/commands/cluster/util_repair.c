@@ -246,21 +246,13 @@ translate(
 }
 
 static struct err *
-skip(void *arg, struct gw_unit *u, struct err *e)
-{
-	(void)arg;
-	(void)u;
-	return err_is(e, ERRCODE_CANNOT_CONNECT_NOW) ? NULL : e;
-}
-
-static struct err *
 compare(struct repair *r)
 {
 	const struct gw_phase_def def = {.name = "comparing replicas",
 	    .per_node = 1,
 	    .patience_us = GW_REPAIR_PATIENCE_US,
 	    .arg = r,
-	    .failed = skip,
+	    .failed = gw_repair_skip_unreachable,
 	    .request = request,
 	    .translate = translate,
 	    .reply = CL_MSG_REPAIRED};

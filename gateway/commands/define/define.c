@@ -176,20 +176,6 @@ drop(struct gw_portal *p, const struct sql_define *d)
 }
 
 static struct err *
-set_schema(struct gw_portal *p, const struct cl_object *o, const char *to)
-{
-	struct sql_name name = {
-	    .schema = to, .name = arena_cstr(p->arena, cl_object_label(o))};
-	uint32_t schema;
-
-	TRY(gw_creation_schema(p, &name, false, &schema));
-	if (cl_id_is_temp(o->id) || cl_id_is_temp(schema))
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "cannot move objects into or out of temporary schemas");
-	return gw_ddl_set_schema(&p->stmt, p->arena, o, schema);
-}
-
-static struct err *
 set_owner(
     struct gw_portal *p, const struct sql_define *d, const struct cl_object *o)
 {
@@ -218,7 +204,7 @@ alter(struct gw_portal *p, const struct sql_define *d)
 			    cl_object_parent_id(o), CL_CREATE));
 		return gw_ddl_rename(&p->stmt, p->arena, o, str_c(d->text));
 	case SQL_DEFINE_SCHEMA:
-		return set_schema(p, o, d->text);
+		return gw_move_to_schema(p, o, d->text);
 	default:
 		return set_owner(p, d, o);
 	}

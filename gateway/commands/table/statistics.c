@@ -304,20 +304,6 @@ set_target(struct gw_portal *p, struct cl_statistics def, int32_t target)
 }
 
 static struct err *
-set_schema(struct gw_portal *p, const struct cl_object *o, const char *to)
-{
-	struct sql_name name = {
-	    .schema = to, .name = arena_cstr(p->arena, o->u.statistics.name)};
-	uint32_t schema;
-
-	TRY(gw_creation_schema(p, &name, false, &schema));
-	if (cl_id_is_temp(o->id) || cl_id_is_temp(schema))
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "cannot move objects into or out of temporary schemas");
-	return gw_ddl_set_schema(&p->stmt, p->arena, o, schema);
-}
-
-static struct err *
 alter(struct gw_portal *p, const struct sql_statistics_stmt *s,
     const struct cl_object *o)
 {
@@ -335,7 +321,7 @@ alter(struct gw_portal *p, const struct sql_statistics_stmt *s,
 			    o->u.statistics.schema, CL_CREATE));
 		return gw_ddl_rename(&p->stmt, p->arena, o, str_c(s->text));
 	case SQL_STATISTICS_SCHEMA:
-		return set_schema(p, o, s->text);
+		return gw_move_to_schema(p, o, s->text);
 	default:
 		TRY(gw_new_owner(p, s->text, s->special, &role));
 		TRY(gw_may_give(p, o, role));

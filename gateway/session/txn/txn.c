@@ -181,12 +181,6 @@ validates(const struct gw_session *s, const struct gw_derived *d)
 	return strcmp(d->validate_writes, "on") == 0;
 }
 
-static void
-unref_ev(void *overlay)
-{
-	gw_overlay_unref(overlay);
-}
-
 /* Of a statement outside of blocks that writes. A block may take its overlay
  * over (gw_txn_promote). */
 static struct sql_source *
@@ -206,7 +200,7 @@ own_transaction(
 	    .bytes_max = d->statement_atomicity ? d->statement_bytes : 0,
 	    .bytes_name = "statement_size_limit"};
 
-	arena_cleanup(p->arena, unref_ev, o);
+	arena_cleanup(p->arena, gw_overlay_unref_ev, o);
 	s->nesting.own_source =
 	    gw_overlay_source_new(p->arena, &p->stmt, o, &rules, &p->env);
 	gw_overlay_source_expect(s->nesting.own_source, pr->plan);

@@ -340,12 +340,6 @@ read_identifier(
 		   : invalid_identifier(a, id);
 }
 
-static void
-drop_hold(void *kept)
-{
-	gw_hold_drop(kept);
-}
-
 /* A round skips the nodes whose connections failed, however long ago, and only
  * starts to connect to them. So one that misses a quorum is repeated. */
 static struct err *
@@ -385,7 +379,7 @@ take_for_export(struct gw_session *s, struct arena *a, cl_stamp *stamp)
 	kept = NEW(gw_overlay_arena(s->overlay), struct gw_kept);
 	kept->stamp = *stamp;
 	gw_hold_keep(s->w, kept, false);
-	arena_cleanup(gw_overlay_arena(s->overlay), drop_hold, kept);
+	arena_cleanup(gw_overlay_arena(s->overlay), gw_hold_drop_ev, kept);
 	return NULL;
 }
 

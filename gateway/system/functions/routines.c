@@ -23,12 +23,6 @@ default_text(struct arena *a, const struct ex_func *f, uint32_t i)
 	    sql_print_type(a, type, -1));
 }
 
-static const char *
-type_name(struct arena *a, uint32_t type)
-{
-	return type == EX_ANY ? "\"any\"" : ex_type_format(a, type, -1);
-}
-
 static void
 put_parameters(struct buf *b, const struct ex_func *f, bool defaults)
 {
@@ -43,7 +37,7 @@ put_parameters(struct buf *b, const struct ex_func *f, bool defaults)
 		if (f->names && f->names[i])
 			buf_printf(
 			    b, "%s ", sql_print_ident(a, str_c(f->names[i])));
-		buf_printf(b, "%s%s", type_name(a, f->args[i]),
+		buf_printf(b, "%s%s", gw_routine_type_name(a, f->args[i]),
 		    variadic && f->args[i] != EX_ANY ? "[]" : "");
 		if (value)
 			buf_printf(b, " DEFAULT %s", value);
@@ -51,7 +45,7 @@ put_parameters(struct buf *b, const struct ex_func *f, bool defaults)
 	for (uint32_t i = 0; i < f->columns.n; i++)
 		buf_printf(b, "%sOUT %s %s", b->len ? ", " : "",
 		    sql_print_ident(a, str_c(f->columns.fields[i].name)),
-		    type_name(a, f->columns.fields[i].type));
+		    gw_routine_type_name(a, f->columns.fields[i].type));
 }
 
 static struct err *
@@ -71,7 +65,7 @@ parameters(
 		    g->kind == EX_AGG_ORDERED && i + 1 == g->n_args
 			? (i ? " ORDER BY " : "ORDER BY ")
 			: (i ? ", " : ""),
-		    type_name(a, g->args[i]));
+		    gw_routine_type_name(a, g->args[i]));
 	if (!f && !g)
 		return gw_routine_text(ctx, oid,
 		    defaults ? GW_ROUTINE_ARGUMENTS : GW_ROUTINE_IDENTITY, out);
@@ -95,7 +89,7 @@ static const char *
 result_of(struct arena *a, const struct ex_func *f)
 {
 	return arena_printf(
-	    a, "%s%s", f->set ? "SETOF " : "", type_name(a, f->ret));
+	    a, "%s%s", f->set ? "SETOF " : "", gw_routine_type_name(a, f->ret));
 }
 
 DEFINITION_BODY(get_result)
@@ -107,7 +101,8 @@ DEFINITION_BODY(get_result)
 	if (f)
 		ex_set_str(out, str_c(result_of(ctx->arena, f)));
 	else if (g)
-		ex_set_str(out, str_c(type_name(ctx->arena, g->ret)));
+		ex_set_str(
+		    out, str_c(gw_routine_type_name(ctx->arena, g->ret)));
 	else
 		return gw_routine_text(
 		    ctx, (uint32_t)args[0].u.i, GW_ROUTINE_RESULT, out);
@@ -188,7 +183,7 @@ BODY(oidvectortypes)
 	buf_init(&b, ctx->arena);
 	while (ex_array_next(&types, &v))
 		buf_printf(&b, "%s%s", b.len ? ", " : "",
-		    type_name(ctx->arena, (uint32_t)v.u.i));
+		    gw_routine_type_name(ctx->arena, (uint32_t)v.u.i));
 	ex_set_str(out, str_c(buf_cstr(&b)));
 	return NULL;
 }

@@ -130,8 +130,8 @@ gw_emit_stored_routine(struct gw_fill *f, const struct cl_routine *r)
 
 /* ---- arguments and results ---- */
 
-static const char *
-type_name(struct arena *a, uint32_t type)
+const char *
+gw_routine_type_name(struct arena *a, uint32_t type)
 {
 	return type == EX_ANY ? "\"any\"" : ex_type_format(a, type, -1);
 }
@@ -177,7 +177,7 @@ put_arguments(const struct sql_print *p, const struct cl_routine *r,
 			    arg->name.len ? sql_print_ident(p->arena, arg->name)
 					  : "",
 			    arg->name.len ? " " : "",
-			    type_name(p->arena, arg->type),
+			    gw_routine_type_name(p->arena, arg->type),
 			    value.len ? " DEFAULT " : "");
 		buf_str(b, value);
 	}
@@ -189,7 +189,7 @@ put_result(const struct sql_print *p, const struct cl_routine *r, struct buf *b)
 {
 	if (!r->n_args || r->args[r->n_args - 1].mode != CL_ARG_TABLE) {
 		buf_printf(b, "%s%s", r->returns_set ? "SETOF " : "",
-		    type_name(p->arena, r->returns));
+		    gw_routine_type_name(p->arena, r->returns));
 		return NULL;
 	}
 	buf_str(b, STR("TABLE("));

@@ -16,6 +16,8 @@ const struct cl_object *gw_each_stored_routine(
 /* Emits its row of pg_proc. */
 struct err *gw_emit_stored_routine(
     struct gw_fill *f, const struct cl_routine *r);
+/* The name of a type as it appears in a signature. */
+const char *gw_routine_type_name(struct arena *a, uint32_t type);
 
 enum gw_routine_text {
 	GW_ROUTINE_ARGUMENTS,

@@ -1,5 +1,6 @@
 #include "gateway/kv/everyone.h"
 
+#include "cluster/publication.h"
 #include "gateway/worker/latency.h"
 
 #define RETURN_POLL_US 1000u
@@ -68,15 +69,6 @@ gw_everyone_ask_in(struct gw_everyone *all, struct gw_worker *w,
 	}
 }
 
-static bool
-was_asked(const struct gw_everyone *all, uint32_t member)
-{
-	for (uint32_t i = 0; i < all->n; i++)
-		if (all->members[i] == member)
-			return true;
-	return false;
-}
-
 bool
 gw_everyone_await_omitted(const struct gw_everyone *all, struct gw_worker *w,
     cl_scope scope, uint64_t deadline_us)
@@ -89,7 +81,7 @@ gw_everyone_await_omitted(const struct gw_everyone *all, struct gw_worker *w,
 		for (size_t at = 0;
 		     (o = cl_each(all->catalog, CL_MEMBER, &at));) {
 			struct gw_peer *p =
-			    was_asked(all, o->id)
+			    cl_ids_have(all->members, all->n, o->id)
 				? NULL
 				: peer_in(w, all->catalog, scope, o);
 

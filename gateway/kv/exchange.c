@@ -1,6 +1,7 @@
 /* Opens an exchange on its nodes, renews it, and closes it. */
 #include "base/metrics.h"
 #include "base/probe.h"
+#include "cluster/publication.h"
 #include "gateway/kv/exchange_int.h"
 #include "gateway/worker/renewal.h"
 #include "gateway/worker/worker.h"
@@ -127,9 +128,8 @@ exchange_close(struct sql_exchange *base)
 static void
 add_member(struct gw_exchange_lease *l, uint32_t member)
 {
-	for (uint32_t i = 0; i < l->n; i++)
-		if (l->members[i] == member)
-			return;
+	if (cl_ids_have(l->members, l->n, member))
+		return;
 	l->members =
 	    arena_more(l->arena, l->members, l->n, &l->cap, sizeof member);
 	l->members[l->n++] = member;

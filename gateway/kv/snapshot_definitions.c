@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/pending.h"
+#include "cluster/publication.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/catalog_read.h"
 #include "gateway/kv/snapshot.h"
@@ -149,9 +150,9 @@ rewind_catalog(struct loading *l)
 static bool
 may_be_too_early(const struct gw_snapshot *snap)
 {
-	for (uint32_t i = 0; i < snap->n_uncovered; i++)
-		if (snap->uncovered[i] == CL_PLACEMENT_CATALOG)
-			return true;
+	if (cl_ids_have(
+		snap->uncovered, snap->n_uncovered, CL_PLACEMENT_CATALOG))
+		return true;
 	return snap->capped && !snap->past;
 }
 

@@ -1,4 +1,5 @@
 /* Calls of stored functions, procedures and trigger functions. */
+#include "cluster/publication.h"
 #include "expr/array/array.h"
 #include "expr/func.h"
 #include "expr/scalar/tid.h"
@@ -90,9 +91,8 @@ qualifier(struct gw_session *s, struct arena *a, const struct cl_routine *r)
 	struct gw_env env;
 
 	gw_env_now(s, &env);
-	for (uint32_t i = 0; i < env.sql.n_path; i++)
-		if (env.sql.path[i] == r->schema)
-			return STR_NONE;
+	if (cl_ids_have(env.sql.path, env.sql.n_path, r->schema))
+		return STR_NONE;
 	return arena_str(a, sql_schema_name(env.sql.catalog, r->schema));
 }
 

@@ -104,10 +104,7 @@ needs_cascade(const struct cl_object *o, uint32_t column)
 	for (uint32_t i = 0; i < index->n_columns; i++)
 		if (index->columns[i].column == column)
 			return false;
-	for (uint32_t i = 0; i < index->n_include; i++)
-		if (index->include[i] == column)
-			return false;
-	return true;
+	return !cl_ids_have(index->include, index->n_include, column);
 }
 
 /* The tree of an index lacks a column that only an unused argument or branch

@@ -1,6 +1,7 @@
 #include "gateway/schema/empty.h"
 
 #include "base/mutate.h"
+#include "cluster/publication.h"
 #include "gateway/kv/first_row.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/schema/pending_read.h"
@@ -50,9 +51,8 @@ gw_assume_empty(struct gw_change *ch, uint32_t table)
 	    !gw_has_level(s, CL_FEATURE_LOCK_RULES) ||
 	    gw_pending_has_written(s, table))
 		return false;
-	for (uint32_t i = 0; i < ch->n_empty; i++)
-		if (ch->empty[i] == table)
-			return true;
+	if (cl_ids_have(ch->empty, ch->n_empty, table))
+		return true;
 	if (!is_empty(ch, table))
 		return false;
 	ch->empty = arena_more(

@@ -8,6 +8,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
+#include "cluster/publication.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/minor.h"
 #include "gateway/schema/partners.h"
@@ -288,9 +289,8 @@ note_use(struct arena *a, struct cl_hold *h, uint32_t id)
 {
 	uint32_t *uses;
 
-	for (uint32_t i = 0; i < h->n_uses; i++)
-		if (h->uses[i] == id)
-			return;
+	if (cl_ids_have(h->uses, h->n_uses, id))
+		return;
 	uses = NEW_N(a, uint32_t, h->n_uses + 1);
 	for (uint32_t i = 0; i < h->n_uses; i++)
 		uses[i] = h->uses[i];
@@ -438,9 +438,8 @@ is_child_of(const struct cl_object *o, const struct cl_object *parent)
 	if (!o || o->kind != CL_TABLE || !parent || parent->kind != CL_TABLE)
 		return false;
 	oid = cl_object_oid(parent);
-	for (uint32_t i = 0; i < o->u.table.n_parents; i++)
-		if (o->u.table.parents[i] == oid)
-			return true;
+	if (cl_ids_have(o->u.table.parents, o->u.table.n_parents, oid))
+		return true;
 	return o->u.table.partitioning.parent == oid;
 }
 

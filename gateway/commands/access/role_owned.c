@@ -2,6 +2,7 @@
  * database, and on the databases themselves. */
 #include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
+#include "cluster/publication.h"
 #include "gateway/commands/access/large_object.h"
 #include "gateway/commands/access/policy.h"
 #include "gateway/commands/access/role_change.h"
@@ -81,9 +82,8 @@ is_owned(const struct owners *w, const struct cl_object *o)
 
 	if (o->kind == CL_SEQUENCE && o->u.sequence.table)
 		return false;
-	for (uint32_t i = 0; i < w->n; i++)
-		if (w->ids[i] == owner)
-			return is_in_reach(w->x, o);
+	if (cl_ids_have(w->ids, w->n, owner))
+		return is_in_reach(w->x, o);
 	return false;
 }
 

@@ -2,6 +2,7 @@
  * joining (storage/join.c). */
 #include "gateway/schema/ddl_int.h"
 
+#include "cluster/publication.h"
 #include "cluster/zones.h"
 
 static struct err *
@@ -54,10 +55,7 @@ is_pinned_to(
     const struct cl_catalog *c, const struct cl_placement *p, uint32_t member)
 {
 	(void)c;
-	for (uint32_t i = 0; i < p->n_pins; i++)
-		if (p->pins[i] == member)
-			return true;
-	return false;
+	return cl_ids_have(p->pins, p->n_pins, member);
 }
 
 /* ---- removing ---- */

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
@@ -25,9 +26,8 @@ needs_holds(const struct cl_catalog *c, uint32_t index)
 static void
 add_table(struct arena *a, struct replacing *r, uint32_t id)
 {
-	for (uint32_t i = 0; i < r->n_tables; i++)
-		if (r->tables[i] == id)
-			return;
+	if (cl_ids_have(r->tables, r->n_tables, id))
+		return;
 	r->tables = arena_more(a, r->tables, r->n_tables, &r->cap, sizeof id);
 	r->tables[r->n_tables++] = id;
 }

@@ -60,9 +60,8 @@ drop_column(struct gw_edit *e)
 static bool
 takes_key_along(struct gw_alter_run *x, const struct cl_column *c)
 {
-	for (uint32_t i = 0; i < x->t->n_pkey_include; i++)
-		if (x->t->pkey_include[i] == c->id)
-			return true;
+	if (cl_ids_have(x->t->pkey_include, x->t->n_pkey_include, c->id))
+		return true;
 	for (uint32_t i = 0; i < x->t->n_pkey; i++) {
 		const struct cl_column *key =
 		    cl_table_column_id(x->t, x->t->pkey[i]);
@@ -264,10 +263,9 @@ drop_not_null(struct gw_edit *e)
 		return column_is(
 		    e, ERRCODE_SYNTAX_ERROR, "is an identity column");
 	(void)cl_table_primary(e->ch->catalog, e->table, &key);
-	for (uint32_t i = 0; i < key.n; i++)
-		if (key.columns[i] == e->column->id)
-			return ERR(e->a, ERRCODE_INVALID_TABLE_DEFINITION,
-			    "column \"%s\" is in a primary key", e->cmd->name);
+	if (cl_ids_have(key.columns, key.n, e->column->id))
+		return ERR(e->a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "column \"%s\" is in a primary key", e->cmd->name);
 	/* A subscriber could not find a row by a NULL. */
 	if (cl_ids_have(identity.columns, identity.n, e->column->id))
 		return ERR(e->a, ERRCODE_INVALID_TABLE_DEFINITION,

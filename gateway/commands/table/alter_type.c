@@ -94,14 +94,12 @@ is_index_input(const struct gw_alter_run *x, uint32_t column)
 	size_t at = 0;
 
 	while ((index = cl_index_each(x->p->env.catalog, x->t->id, &at)))
-		for (uint32_t i = 0; i < index->n_inputs; i++)
-			if (index->inputs[i] == column)
-				return true;
+		if (cl_ids_have(index->inputs, index->n_inputs, column))
+			return true;
 	for (at = 0; (def = cl_statistics_each(
 			  x->p->env.catalog, cl_table_oid(x->t), &at));)
-		for (uint32_t i = 0; i < def->keys.n_inputs; i++)
-			if (def->keys.inputs[i] == column)
-				return true;
+		if (cl_ids_have(def->keys.inputs, def->keys.n_inputs, column))
+			return true;
 	return false;
 }
 

@@ -4,6 +4,7 @@
 #include "base/mutate.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/table/alter.h"
@@ -95,9 +96,8 @@ find_old(
 static bool
 add_id(struct arena *a, struct id_list *l, uint32_t id)
 {
-	for (uint32_t i = 0; i < l->n; i++)
-		if (l->ids[i] == id)
-			return false;
+	if (cl_ids_have(l->ids, l->n, id))
+		return false;
 	l->ids = arena_more(a, l->ids, l->n, &l->cap, sizeof id);
 	l->ids[l->n++] = id;
 	return true;

@@ -8,6 +8,7 @@
  * error or a duplicate is true of that snapshot. */
 #include "base/mutate.h"
 #include "cluster/chunk.h"
+#include "cluster/publication.h"
 #include "cluster/rewritten.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/kv/snapshot.h"
@@ -64,10 +65,7 @@ covers_table(const struct gw_node_copy *c, const struct gw_snapshot *snap)
 	uint32_t placement = gw_route_placement(
 	    gw_catalog_now(c->stmt->worker->catalog), c->request.table);
 
-	for (uint32_t i = 0; i < snap->n_uncovered; i++)
-		if (snap->uncovered[i] == placement)
-			return false;
-	return true;
+	return !cl_ids_have(snap->uncovered, snap->n_uncovered, placement);
 }
 
 /* The snapshot has every acknowledged write of the table, and holds the history

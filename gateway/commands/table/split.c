@@ -4,6 +4,7 @@
 #include "cluster/entry_table.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "cluster/transfer.h"
 #include "cluster/zones.h"
 #include "gateway/commands/index/ddl_index.h"
@@ -42,9 +43,8 @@ add(struct splitting *x, const struct cl_table *t)
 {
 	if (!t || !t->ordered || t->partitioning.strategy)
 		return;
-	for (uint32_t i = 0; i < x->requested; i++)
-		if (x->ids[i] == t->id)
-			return;
+	if (cl_ids_have(x->ids, x->requested, t->id))
+		return;
 	x->ids = arena_more(x->arena, x->ids, x->n, &x->cap, sizeof *x->ids);
 	x->ids[x->n++] = t->id;
 }

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "base/order.h"
+#include "cluster/publication.h"
 #include "expr/outcome_row.h"
 #include "gateway/system/skaidb/facts.h"
 
@@ -34,16 +35,6 @@ add(struct sums *s, const struct cl_table_count *c)
 	s->items[s->n++] = (struct gw_table_count){c->table, c->rows, c->bytes};
 }
 
-static bool
-is_heard(const uint32_t *heard, uint32_t n, uint32_t member)
-{
-	for (uint32_t i = 0; i < n; i++) {
-		if (heard[i] == member)
-			return true;
-	}
-	return false;
-}
-
 uint64_t
 gw_counts_once(struct cl_owners owners, const uint32_t *heard, uint32_t n_heard,
     uint64_t sum)
@@ -57,7 +48,8 @@ gw_counts_once(struct cl_owners owners, const uint32_t *heard, uint32_t n_heard,
 
 		for (unsigned i = 0; i < p->slots[s].n; i++)
 			copies +=
-			    is_heard(heard, n_heard, p->slots[s].members[i]) &&
+			    cl_ids_have(
+				heard, n_heard, p->slots[s].members[i]) &&
 			    cl_placement_counts(p, s, p->slots[s].members[i]);
 		slots += copies > before;
 	}

@@ -19,6 +19,8 @@
 
 /* How long a change that came first is waited for. */
 #define NEWS_US 2000000u
+/* How long a change may outlast statement_timeout. */
+#define GRACE_US 5000000u
 /* Tries during which a function may change the catalog. */
 #define DISTURBED_MAX 2
 #define PAUSES        4 /* before tries that follow a lost race */
@@ -372,6 +374,12 @@ gw_change_run(struct gw_stmt *s, struct arena *a,
 		gw_registration_spread(s, a);
 	gw_change_unlock(&own);
 	return e;
+}
+
+uint64_t
+gw_change_grace(const struct gw_stmt *s)
+{
+	return world_mono_us(s->worker->world) + GRACE_US;
 }
 
 void

@@ -44,6 +44,9 @@ struct gw_change {
 
 struct err *gw_change_run(struct gw_stmt *s, struct arena *a,
     struct err *(*decide)(struct gw_change *ch, void *arg), void *arg);
+/* The time until which a change that begins now may outlast statement_timeout,
+ * so that it ends with all or nothing. */
+uint64_t gw_change_grace(const struct gw_stmt *s);
 
 /* Pins nest, and each is valid until gw_change_unpin. */
 void gw_change_pin(struct gw_stmt *s, struct gw_pinned_table *pin);

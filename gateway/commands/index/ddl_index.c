@@ -361,15 +361,6 @@ gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
 
 /* ---- the statement ---- */
 
-/* How long a catalog change may outlast statement_timeout. */
-#define GRACE_US 5000000u
-
-static uint64_t
-grace_until(const struct gw_stmt *s)
-{
-	return world_mono_us(s->worker->world) + GRACE_US;
-}
-
 static struct err *
 drop_index(struct gw_change *ch, const struct cl_index *x)
 {
@@ -419,7 +410,7 @@ gw_index_undo(
 	undo.cancel = NULL;
 	undo.settle = NULL;
 	undo.pending = NULL; /* so that it does not wait for open writers */
-	gw_stmt_end_by(&undo, grace_until(s));
+	gw_stmt_end_by(&undo, gw_change_grace(s));
 	fiber_uncancel(fiber_self());
 	stays = gw_change_run(&undo, a, decide_undo, c);
 	if (cancelled)
@@ -487,7 +478,7 @@ propose_create(struct gw_stmt *s, struct arena *a, struct gw_index_build *c)
 	struct err *e;
 
 	TRY(gw_stmt_check(s, a));
-	gw_stmt_end_by(s, end > grace_until(s) ? end : grace_until(s));
+	gw_stmt_end_by(s, end > gw_change_grace(s) ? end : gw_change_grace(s));
 	e = gw_change_run(s, a, decide_create, c);
 	gw_stmt_end_by(s, end);
 	c->unknown = e && err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN);

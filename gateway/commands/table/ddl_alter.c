@@ -10,10 +10,6 @@
 #include "gateway/schema/rebind.h"
 #include "gateway/worker/worker.h"
 
-/* How long a change of the catalog may outlast the statement's time, so that
- * this ends with all or nothing. */
-#define GRACE_US 5000000u
-
 /* ---- names of what is added ---- */
 
 /* One that is taken may get free when the statement ends. */
@@ -125,12 +121,6 @@ is_unknown(const struct err *e)
 
 /* ---- statements that take time ---- */
 
-static uint64_t
-grace_until(const struct gw_stmt *s)
-{
-	return world_mono_us(s->worker->world) + GRACE_US;
-}
-
 /* Time runs out between changes: in the middle of one, nobody would know what
  * there is to take back. */
 static struct err *
@@ -141,7 +131,7 @@ change(struct gw_stmt *s, struct arena *a, struct statement *st, unsigned steps)
 
 	TRY(gw_stmt_check(s, a));
 	st->steps = steps;
-	gw_stmt_end_by(s, end > grace_until(s) ? end : grace_until(s));
+	gw_stmt_end_by(s, end > gw_change_grace(s) ? end : gw_change_grace(s));
 	e = gw_change_run(s, a, decide, st);
 	gw_stmt_end_by(s, end);
 	return e;
@@ -240,8 +230,8 @@ undo_all(struct gw_stmt *s, struct arena *a, const struct statement *st,
 	buf_str(&u.stays, str_c(e->detail));
 	u.stmt.cancel = NULL;
 	u.stmt.settle = NULL;
-	gw_stmt_end_by(&u.stmt, cancelled || s->end_us < grace_until(s)
-				    ? grace_until(s)
+	gw_stmt_end_by(&u.stmt, cancelled || s->end_us < gw_change_grace(s)
+				    ? gw_change_grace(s)
 				    : s->end_us);
 	fiber_uncancel(fiber_self());
 	undo_step(&u, BEGIN_LATE);

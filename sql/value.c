@@ -1,5 +1,6 @@
 #include "sql/value.h"
 
+#include "expr/scalar/integer.h"
 #include "sql/sql.h"
 
 bool
@@ -29,6 +30,14 @@ sql_row_copy(struct arena *a, const struct val *row, uint32_t n)
 	for (uint32_t i = 0; i < n; i++)
 		copy[i] = val_copy(a, row[i]);
 	return copy;
+}
+
+bool
+sql_types_share_keys(uint32_t x, uint32_t y)
+{
+	return x == y || (ex_is_integer(x) && ex_is_integer(y)) ||
+	       ((x == EX_TEXT || x == EX_VARCHAR) &&
+		   (y == EX_TEXT || y == EX_VARCHAR));
 }
 
 bool

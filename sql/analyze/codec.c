@@ -18,22 +18,13 @@ struct reader {
 
 /* ---- writing ---- */
 
-static void
-put_double(struct buf *b, double d)
-{
-	uint64_t bits;
-
-	memcpy(&bits, &d, sizeof bits);
-	buf_le64(b, bits);
-}
-
 /* A flag tells whether the list is there. */
 static void
 put_counts(struct buf *b, const double *counts, uint32_t n)
 {
 	buf_u8(b, counts != NULL);
 	for (uint32_t i = 0; counts && i < n; i++)
-		put_double(b, counts[i]);
+		buf_double(b, counts[i]);
 }
 
 static void
@@ -62,9 +53,9 @@ put_distribution(struct buf *b, const struct sql_distribution *d)
 		return;
 	buf_varint(b, d->collation);
 	buf_varint(b, d->width);
-	put_double(b, d->nulls);
-	put_double(b, d->distinct);
-	put_double(b, d->correlation);
+	buf_double(b, d->nulls);
+	buf_double(b, d->distinct);
+	buf_double(b, d->correlation);
 	put_values(b, d->common, d->n_common);
 	put_frequencies(b, d->frequencies, d->n_common);
 	put_values(b, d->bounds, d->n_bounds);
@@ -72,14 +63,14 @@ put_distribution(struct buf *b, const struct sql_distribution *d)
 		return;
 	put_values(b, d->elements, d->n_elements);
 	put_frequencies(b, d->element_frequencies, d->n_elements);
-	put_double(b, d->elements_per_row);
+	buf_double(b, d->elements_per_row);
 }
 
 static void
 put_index(struct buf *b, const struct sql_index_statistics *x)
 {
 	buf_varint(b, x->index);
-	put_double(b, x->fraction);
+	buf_double(b, x->fraction);
 	buf_varint(b, x->n_columns);
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		put_distribution(b, x->expressions[i]);
@@ -88,8 +79,8 @@ put_index(struct buf *b, const struct sql_index_statistics *x)
 	for (uint32_t i = 0; i < x->n_terms; i++)
 		buf_lenstr(b, x->terms[i]);
 	put_frequencies(b, x->term_frequencies, x->n_terms);
-	put_double(b, x->other_term);
-	put_double(b, x->terms_per_row);
+	buf_double(b, x->other_term);
+	buf_double(b, x->terms_per_row);
 }
 
 static void
@@ -116,7 +107,7 @@ put_extended(struct buf *b, const struct sql_extended_statistics *x)
 	for (uint32_t i = 0; i < x->n_dependencies; i++) {
 		buf_varint(b, x->dependencies[i].from);
 		buf_varint(b, x->dependencies[i].to);
-		put_double(b, x->dependencies[i].degree);
+		buf_double(b, x->dependencies[i].degree);
 	}
 }
 

@@ -1,5 +1,6 @@
 /* The statistics of lists of columns and expressions: of indexes, and of
  * CREATE STATISTICS. */
+#include "base/order.h"
 #include "sql/analyze/analyze_int.h"
 
 #include <math.h>
@@ -194,17 +195,9 @@ combine(struct arena *a, const struct sql_vector *p, const struct sql_vector *q)
 /* ---- indexes ---- */
 
 struct term {
-	struct str key;
+	struct str key; /* first, as the sort key */
 	uint32_t count;
 };
-
-static int
-by_key(const void *left, const void *right)
-{
-	const struct term *x = left, *y = right;
-
-	return str_cmp(x->key, y->key);
-}
 
 static int
 by_count(const void *left, const void *right)
@@ -279,7 +272,7 @@ common_terms(struct keys *k, struct sql_index_statistics *out)
 	    common < n ? fmin(1, others / sql_extrapolate(rest, n - common,
 					      others * x->total))
 		       : 1 / x->total;
-	guard_sort(all, common, sizeof *all, by_key);
+	guard_sort(all, common, sizeof *all, order_str);
 	out->n_terms = common;
 	out->terms = terms = NEW_N(x->arena, struct str, common + 1);
 	out->term_frequencies = frequencies =

@@ -222,6 +222,9 @@ bool sql_scope_has(const struct sql_scope *s, const char *name);
 /* The relation and column behind a position of the base row. */
 bool sql_query_column(const struct sql_query *q, uint32_t pos,
     const struct sql_rel **rel, const struct sql_rel_col **col);
+/* Whether e is a column with values of several types. A key on it finds more
+ * values than are equal as text. */
+bool sql_is_mixed(const struct sql_query *q, const struct expr *e);
 /* The star of a target list: relations named by e, or all. */
 struct err *sql_scope_star(struct sql_ectx *c, const struct sql_expr *e,
     struct sql_out **outs, uint32_t *n, uint32_t *cap);
@@ -288,6 +291,11 @@ int sql_leftmost(const struct expr *e);
 bool sql_expr_mutable(const struct expr *e);
 /* One that gives another value each time. */
 bool sql_expr_volatile(const struct expr *e);
+/* Tests of one node, for sql_expr_any. A variable is EX_COLUMN or EX_BOUND. */
+bool sql_is_variable(const struct expr *e, void *arg);
+bool sql_is_set_call(const struct expr *e, void *arg);
+bool sql_is_stored_call(const struct expr *e, void *arg);
+bool sql_is_volatile_call(const struct expr *e, void *arg);
 /* Returns CASE WHEN guard THEN e END, or e if `guard` is NULL. */
 struct expr *sql_only_if(struct arena *a, struct expr *guard, struct expr *e);
 

@@ -69,13 +69,6 @@ check_clauses(
 	return NULL;
 }
 
-static bool
-is_set(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_CALL && e->u.func->set;
-}
-
 static struct err *
 check_default(
     struct arena *a, const struct sql_expr *written, const struct expr *e)
@@ -93,7 +86,7 @@ check_default(
 	else if (sql_expr_has(e, EX_COLUMN))
 		refusal =
 		    "DEFAULT expression must not contain column references";
-	else if (sql_expr_any(e, is_set, NULL))
+	else if (sql_expr_any(e, sql_is_set_call, NULL))
 		refusal = "DEFAULT expression must not return a set";
 	return refusal
 		   ? err_at(ERR(a, ERRCODE_DATATYPE_MISMATCH, "%s", refusal),

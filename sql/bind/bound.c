@@ -64,8 +64,29 @@ sql_expr_mutable(const struct expr *e)
 	return sql_expr_any(e, is_mutable, NULL);
 }
 
-static bool
-is_volatile(const struct expr *e, void *arg)
+bool
+sql_is_variable(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_COLUMN || e->node == EX_BOUND;
+}
+
+bool
+sql_is_set_call(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && e->u.func->set;
+}
+
+bool
+sql_is_stored_call(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && e->u.func->stored;
+}
+
+bool
+sql_is_volatile_call(const struct expr *e, void *arg)
 {
 	(void)arg;
 	return e->node == EX_CALL && e->u.func->volatility == EX_VOLATILE;
@@ -74,7 +95,7 @@ is_volatile(const struct expr *e, void *arg)
 bool
 sql_expr_volatile(const struct expr *e)
 {
-	return sql_expr_any(e, is_volatile, NULL);
+	return sql_expr_any(e, sql_is_volatile_call, NULL);
 }
 
 static bool

@@ -95,16 +95,6 @@ merged_column(struct joining *j, struct expr *const given[2], struct expr **out)
 	return NULL;
 }
 
-static bool
-is_mixed(const struct sql_query *q, const struct expr *e)
-{
-	const struct sql_rel *r;
-	const struct sql_rel_col *col;
-
-	return e->node == EX_COLUMN &&
-	       sql_query_column(q, e->u.col, &r, &col) && col->mixed;
-}
-
 static struct err *
 join_using(
     struct joining *j, struct sql_scope *s, const char *name, struct expr **on)
@@ -124,7 +114,7 @@ join_using(
 	TRY(using_column(j, 0, name, &pair[0]));
 	TRY(using_column(j, 1, name, &pair[1]));
 	/* A column of several types compares with any other as text. */
-	if (!is_mixed(j->q, pair[0]) && !is_mixed(j->q, pair[1]))
+	if (!sql_is_mixed(j->q, pair[0]) && !sql_is_mixed(j->q, pair[1]))
 		TRY(merged_column(j, pair, &col->merged));
 	TRY(sql_bind_op(&c, &at, "=", pair, 2, &equal));
 	if (!col->merged && j->f->u.join.join != SQL_JOIN_FULL)

@@ -89,6 +89,16 @@ sql_query_column(const struct sql_query *q, uint32_t pos,
 	return false;
 }
 
+bool
+sql_is_mixed(const struct sql_query *q, const struct expr *e)
+{
+	const struct sql_rel_col *col;
+	const struct sql_rel *r;
+
+	return e->node == EX_COLUMN &&
+	       sql_query_column(q, e->u.col, &r, &col) && col->mixed;
+}
+
 /* ---- items ---- */
 
 void

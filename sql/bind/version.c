@@ -43,8 +43,7 @@ mentions(struct str sql, enum family family)
 	struct sql_lexer x = {sql, 0};
 
 	for (struct sql_token t; (t = sql_lex_next(&x)).kind != SQL_TOK_END;)
-		if (family_of(str_of(sql.p + t.start, t.end - t.start)) ==
-		    family)
+		if (family_of(sql_token_text(sql, t)) == family)
 			return true;
 	return false;
 }

@@ -1,5 +1,6 @@
 #include "sql/constraint/foreign.h"
 
+#include "base/order.h"
 #include "sql/access/need.h"
 
 #include <stdlib.h>
@@ -253,13 +254,6 @@ make_range(struct arena *a, const struct sql_foreign *k, struct val *vals,
 	return true;
 }
 
-static int
-by_start(const void *x, const void *y)
-{
-	return str_cmp(((const struct cl_key_range *)x)->start,
-	    ((const struct cl_key_range *)y)->start);
-}
-
 /* False: no child can refer to any of the keys. */
 static struct err *
 make_ranges(struct arena *a, struct sql_children *c,
@@ -276,7 +270,7 @@ make_ranges(struct arena *a, struct sql_children *c,
 	*any = n > 0;
 	if (!n)
 		return NULL;
-	qsort(r, n, sizeof *r, by_start);
+	qsort(r, n, sizeof *r, order_str);
 	/* Consecutive keys share a range. */
 	for (uint32_t i = 1; i < n; i++)
 		if (str_eq(r[i].start, r[kept].end))

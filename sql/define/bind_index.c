@@ -51,13 +51,6 @@ input_of(struct expr *e, void *arg, struct expr **out)
 	return NULL;
 }
 
-static bool
-is_stored_call(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_CALL && e->u.func->stored;
-}
-
 /* Nodes know neither a domain's constraints nor a user range's subtype. */
 static bool
 needs_catalog(const struct expr *e, void *arg)
@@ -80,7 +73,7 @@ encode(struct indexing *x, struct expr *e, const char *what, struct str *out,
 	if (!ex_folds_to_immutable(e))
 		return ERR(x->b.arena, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "functions in %s must be marked IMMUTABLE", what);
-	*computed = sql_expr_any(e, is_stored_call, NULL);
+	*computed = sql_expr_any(e, sql_is_stored_call, NULL);
 	/* Folded as those of queries are, which are compared with it. */
 	if (!*computed) {
 		struct expr *folded = ex_fold(&ctx, e);

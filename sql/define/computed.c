@@ -3,6 +3,7 @@
 #include "expr/func.h"
 #include "expr/index.h"
 #include "expr/property.h"
+#include "sql/bind/bind_int.h"
 #include "sql/constraint/author.h"
 #include "sql/define/column_expr.h"
 
@@ -185,20 +186,13 @@ sql_computed_bind(struct arena *a, const struct sql_env *env,
 
 /* ---- calls with constant arguments ---- */
 
-static bool
-varies_ev(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN || e->node == EX_BOUND;
-}
-
 /* Whether a constant can keep a part of e from ever being evaluated. */
 static bool
 may_guard_ev(const struct expr *e, void *arg)
 {
 	for (uint32_t i = 0; i < e->n_args; i++)
 		if ((e->node == EX_AND || e->node == EX_OR) &&
-		    !ex_any_node(e->args[i], varies_ev, arg))
+		    !ex_any_node(e->args[i], sql_is_variable, arg))
 			return true;
 	return e->node == EX_CASE || e->node == EX_COALESCE;
 }
@@ -217,7 +211,7 @@ call_fails_ev(const struct expr *e, void *arg)
 	struct val ignored;
 
 	if (e->node == EX_CALL && e->u.func->stored &&
-	    !ex_any_node(e, varies_ev, NULL))
+	    !ex_any_node(e, sql_is_variable, NULL))
 		x->failure = ex_eval(&x->ctx,
 		    sql_authored(a, arena_dup(a, e, sizeof *e), 0, x->author),
 		    &ignored);

@@ -13,6 +13,7 @@
  * one run of equal values at a time. */
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/build.h"
 #include "sql/exec/row_key.h"
@@ -32,7 +33,7 @@ struct group {
 };
 
 struct listed {
-	struct str key;
+	struct str key; /* first, as the sort key */
 	struct group *group;
 };
 
@@ -257,13 +258,6 @@ add_deferred(struct agg *g, struct str key, const struct val *arg)
 	return breathe(g);
 }
 
-static int
-by_key(const void *x, const void *y)
-{
-	return str_cmp(
-	    ((const struct listed *)x)->key, ((const struct listed *)y)->key);
-}
-
 /* Completes the DISTINCT calls of the groups in memory with the values that
  * have spilled. The groups are then returned in order, as if they had been
  * sorted, because queries with such calls often omit ORDER BY. */
@@ -283,7 +277,7 @@ end_distinct(struct agg *g)
 		}
 	}
 	if (g->n_listed > 1)
-		qsort(g->listed, g->n_listed, sizeof *g->listed, by_key);
+		qsort(g->listed, g->n_listed, sizeof *g->listed, order_str);
 	return NULL;
 }
 
@@ -308,8 +302,7 @@ pull_in_run(struct agg *g, struct ex_ctx *ctx, struct val **row)
 	}
 	if (str_eq(buf_view(&g->key), buf_view(&g->run)))
 		return NULL;
-	g->run.len = 0;
-	buf_str(&g->run, buf_view(&g->key));
+	buf_set(&g->run, buf_view(&g->key));
 	if (g->any_input) {
 		g->next_run = *row;
 		*row = NULL;
@@ -376,8 +369,7 @@ add_in_order(struct agg *g, struct call *c, void *state)
 		if (c->bound->distinct) {
 			if (!first && str_eq(key, buf_view(&g->key)))
 				continue;
-			g->key.len = 0;
-			buf_str(&g->key, key);
+			buf_set(&g->key, key);
 		}
 		arena_reset(ctx.ex.arena);
 		TRY(ex_agg_add(&ctx, state, args));
@@ -403,8 +395,7 @@ sorted_next(struct ex_agg_input *in)
 	in->value = row[0];
 	in->peer = str_eq(key, buf_view(&s->previous));
 	in->order = str_cmp(key, buf_view(&s->direct_key));
-	s->previous.len = 0;
-	buf_str(&s->previous, key);
+	buf_set(&s->previous, key);
 	return sql_tick(s->x);
 }
 
@@ -540,8 +531,7 @@ next_sorted(struct agg *g, struct group **out)
 	begin_group(g, set_of_key(g, g->next_key));
 	g->current->vals =
 	    sql_row_copy(g->memory, g->next_tuple, g->query->n_groups);
-	g->previous.len = 0;
-	buf_str(&g->previous, g->next_key);
+	buf_set(&g->previous, g->next_key);
 	do {
 		TRY(add_tuple(g, g->current, g->next_tuple));
 		TRY(breathe(g));

@@ -233,6 +233,12 @@ struct sql_edit {
 	const struct val *extra;
 	struct sql_edit *member;
 };
+
+static inline bool
+sql_edit_changes_key(const struct sql_edit *e)
+{
+	return e->old && e->next && !str_eq(e->key, e->next_key);
+}
 /* The unique indexes of a table that the statement changes. */
 struct err *sql_unique_of(struct sql_exec *x, const struct cl_table *t,
     const struct sql_unique **out);

@@ -2,6 +2,7 @@
  * omit, and the columns that the filter needs. The real scan starts behind it.
  */
 #include "cluster/scan_hints.h"
+#include "cluster/shard_walk.h"
 #include "sql/exec/exec_int.h"
 #include "sql/plan/methods.h"
 #include "sql/rewrite/replace.h"
@@ -73,12 +74,6 @@ read_keys(struct sql_exec *x, struct sql_scan *scan, uint64_t *offset,
 	return NULL;
 }
 
-static bool
-is_empty(struct cl_key_range r)
-{
-	return r.end.len && str_cmp(r.start, r.end) >= 0;
-}
-
 /* Returns whether any key is left. */
 static bool
 start_after(struct arena *a, struct sql_scan_req *req, struct str last)
@@ -99,13 +94,13 @@ start_after(struct arena *a, struct sql_scan_req *req, struct str last)
 		if (req->reverse &&
 		    (!among[n].end.len || str_cmp(among[n].end, last) > 0))
 			among[n].end = last;
-		n += !is_empty(among[n]);
+		n += !cl_range_is_empty(among[n]);
 	}
 	if (req->n_among && !n)
 		return false;
 	req->among = among;
 	req->n_among = n;
-	return !is_empty((struct cl_key_range){req->start, req->end});
+	return !cl_range_is_empty((struct cl_key_range){req->start, req->end});
 }
 
 struct err *

@@ -79,17 +79,10 @@ put_ident(struct buf *b, const char *s)
 	for (const char *p = s; *p && plain; p++)
 		plain = (*p >= 'a' && *p <= 'z') || (*p >= '0' && *p <= '9') ||
 			*p == '_';
-	if (plain && !sql_pg_needs_quotes(s)) {
+	if (plain && !sql_pg_needs_quotes(s))
 		buf_str(b, str_c(s));
-		return;
-	}
-	buf_u8(b, '"');
-	for (; *s; s++) {
-		if (*s == '"')
-			buf_u8(b, '"');
-		buf_u8(b, (uint8_t)*s);
-	}
-	buf_u8(b, '"');
+	else
+		buf_quoted(b, str_c(s), '"');
 }
 
 static void
@@ -104,18 +97,6 @@ put_name(struct buf *b, const struct sql_name *n)
 		buf_u8(b, '.');
 	}
 	put_ident(b, n->name);
-}
-
-static void
-put_string(struct buf *b, const char *s)
-{
-	buf_u8(b, '\'');
-	for (; *s; s++) {
-		if (*s == '\'')
-			buf_u8(b, '\'');
-		buf_u8(b, (uint8_t)*s);
-	}
-	buf_u8(b, '\'');
 }
 
 static const struct {
@@ -298,7 +279,7 @@ put_leaf(struct buf *b, const struct sql_expr *e, bool is_tight)
 		put_number(b, e->u.text, is_tight);
 		return true;
 	case SQL_E_STRING:
-		put_string(b, e->u.text);
+		buf_quoted(b, str_c(e->u.text), '\'');
 		return true;
 	case SQL_E_BITS:
 		buf_printf(b, "%c'%s'", e->u.text[0], e->u.text + 1);

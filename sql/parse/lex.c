@@ -1,32 +1,20 @@
 #include "sql/parse/lex.h"
 
+#include "base/ascii.h"
 #include "base/utf8.h"
 
 #define NAME_MAX_BYTES 63u
 
 static bool
-is_digit(char c)
-{
-	return c >= '0' && c <= '9';
-}
-
-static bool
 is_word_start(char c)
 {
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' ||
-	       (unsigned char)c >= 0x80;
+	return ascii_is_letter(c) || c == '_' || (unsigned char)c >= 0x80;
 }
 
 static bool
 is_word(char c)
 {
-	return is_word_start(c) || is_digit(c) || c == '$';
-}
-
-static bool
-is_blank(char c)
-{
-	return c == ' ' || (c >= '\t' && c <= '\r');
+	return is_word_start(c) || ascii_is_digit(c) || c == '$';
 }
 
 /* The byte n further on; 0 past the end. */
@@ -60,7 +48,7 @@ static bool
 skip_blanks(struct sql_lexer *x)
 {
 	for (;;) {
-		if (is_blank(peek(x, 0))) {
+		if (ascii_is_space(peek(x, 0))) {
 			x->at++;
 		} else if (peek(x, 0) == '-' && peek(x, 1) == '-') {
 			while (x->at < x->text.len && peek(x, 0) != '\n' &&
@@ -125,8 +113,8 @@ dollar(struct sql_lexer *x)
 	struct str rest;
 	size_t len;
 
-	if (is_digit(peek(x, 1))) {
-		for (x->at++; is_digit(peek(x, 0));)
+	if (ascii_is_digit(peek(x, 1))) {
+		for (x->at++; ascii_is_digit(peek(x, 0));)
 			x->at++;
 		return SQL_TOK_PARAM;
 	}
@@ -187,7 +175,7 @@ number(struct sql_lexer *x)
 	if ((peek(x, 0) | 0x20) == 'e') {
 		size_t sign = peek(x, 1) == '+' || peek(x, 1) == '-';
 
-		if (is_digit(peek(x, 1 + sign))) {
+		if (ascii_is_digit(peek(x, 1 + sign))) {
 			x->at += 1 + sign;
 			skip_digits(x, 10, false);
 		}
@@ -203,7 +191,7 @@ escape_string(struct sql_lexer *x)
 		bool newline = false;
 		size_t n = 0;
 
-		for (; is_blank(peek(x, n)) && peek(x, n) != '\v'; n++)
+		for (; ascii_is_space(peek(x, n)) && peek(x, n) != '\v'; n++)
 			newline |= peek(x, n) == '\n' || peek(x, n) == '\r';
 		if (!newline || peek(x, n) != '\'')
 			return SQL_TOK_LITERAL;
@@ -257,7 +245,7 @@ sql_lex_next(struct sql_lexer *x)
 		t.kind = quoted(x, c, SQL_TOK_QUOTED);
 	else if (c == '$')
 		t.kind = dollar(x);
-	else if (is_digit(c) || (c == '.' && is_digit(peek(x, 1))))
+	else if (ascii_is_digit(c) || (c == '.' && ascii_is_digit(peek(x, 1))))
 		t.kind = number(x);
 	else {
 		t.kind = SQL_TOK_CHAR;
@@ -271,7 +259,7 @@ bool
 sql_token_is_word(struct str text, struct sql_token t, const char *word_)
 {
 	return t.kind == SQL_TOK_WORD &&
-	       str_ieq(str_of(text.p + t.start, t.end - t.start), str_c(word_));
+	       str_ieq(sql_token_text(text, t), str_c(word_));
 }
 
 bool
@@ -300,7 +288,7 @@ unquote(struct arena *a, struct str s)
 char *
 sql_token_string(struct arena *a, struct str text, struct sql_token t)
 {
-	return unquote(a, str_of(text.p + t.start, t.end - t.start));
+	return unquote(a, sql_token_text(text, t));
 }
 
 void
@@ -312,7 +300,7 @@ sql_name_cut(char *name)
 char *
 sql_token_name(struct arena *a, struct str text, struct sql_token t)
 {
-	struct str raw = str_of(text.p + t.start, t.end - t.start);
+	struct str raw = sql_token_text(text, t);
 	char *name;
 
 	if (t.kind == SQL_TOK_QUOTED) {

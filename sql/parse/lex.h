@@ -33,6 +33,18 @@ struct sql_lexer {
  * start and end at the length. */
 struct sql_token sql_lex_next(struct sql_lexer *x);
 
+static inline struct str
+sql_token_text(struct str text, struct sql_token t)
+{
+	return str_of(text.p + t.start, t.end - t.start);
+}
+
+static inline bool
+sql_token_is_string(struct sql_token t)
+{
+	return t.kind == SQL_TOK_STRING || t.kind == SQL_TOK_LITERAL;
+}
+
 /* The word, case aside. Never true of something quoted. */
 bool sql_token_is_word(struct str text, struct sql_token t, const char *word);
 bool sql_token_is_char(struct str text, struct sql_token t, char c);

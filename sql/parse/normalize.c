@@ -1,5 +1,6 @@
 #include "sql/parse/normalize.h"
 
+#include "base/ascii.h"
 #include "sql/parse/lex.h"
 
 #define FNV_BASIS UINT64_C(0xcbf29ce484222325)
@@ -18,12 +19,6 @@ struct normalizer {
 	size_t copied; /* bytes of the text that `out` has */
 };
 
-static struct str
-text_of(const struct normalizer *z, struct sql_token t)
-{
-	return str_of(z->lexer.text.p + t.start, t.end - t.start);
-}
-
 static bool
 is_char(const struct normalizer *z, struct sql_token t, char c)
 {
@@ -36,7 +31,7 @@ is_word(const struct normalizer *z, struct sql_token t, const char *word)
 {
 	return t.kind == SQL_TOK_WORD && t.end - t.start == strlen(word) &&
 	       (z->lexer.text.p[t.start] | 0x20) == word[0] &&
-	       str_ieq(text_of(z, t), str_c(word));
+	       str_ieq(sql_token_text(z->lexer.text, t), str_c(word));
 }
 
 static bool
@@ -202,7 +197,8 @@ sql_normalize(struct str text, uint32_t n_params, struct buf *out)
 		if (take_constant(&z, &t)) {
 			replace(&z, t);
 		} else {
-			hash_token(&z, text_of(&z, t), t.kind == SQL_TOK_WORD);
+			hash_token(&z, sql_token_text(z.lexer.text, t),
+			    t.kind == SQL_TOK_WORD);
 			follow_structure(&z, t);
 		}
 		z.before_last = z.last;
@@ -228,8 +224,7 @@ sql_hash_text(struct str text)
 static bool
 is_letter(char c)
 {
-	return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '_' ||
-	       (c >= '0' && c <= '9');
+	return ascii_is_letter(c) || c == '_' || ascii_is_digit(c);
 }
 
 struct str
@@ -334,7 +329,7 @@ is_any_word(struct str text, struct sql_token t, const char *words)
 
 	for (size_t at = 0; t.kind == SQL_TOK_WORD &&
 			    (word = sql_next_word(str_c(words), &at)).len;)
-		if (str_ieq(word, str_of(text.p + t.start, t.end - t.start)))
+		if (str_ieq(word, sql_token_text(text, t)))
 			return true;
 	return false;
 }

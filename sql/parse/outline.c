@@ -14,12 +14,6 @@ begins_query(struct str text, struct sql_token t)
 	return sql_token_is_char(text, t, '(');
 }
 
-static bool
-is_string(struct sql_token t)
-{
-	return t.kind == SQL_TOK_STRING || t.kind == SQL_TOK_LITERAL;
-}
-
 /* Whether the tokens from `t` on may be the inside of a string. That is so
  * after an unescaped apostrophe, and after 'a\' if the client meant the
  * backslash as an escape. */
@@ -28,7 +22,7 @@ may_be_in_string(struct str text, struct sql_token last, struct sql_token t)
 {
 	if (t.kind == SQL_TOK_BROKEN)
 		return true;
-	if (!is_string(last))
+	if (!sql_token_is_string(last))
 		return false;
 	return (t.start == last.end && t.kind != SQL_TOK_CHAR) ||
 	       (last.kind == SQL_TOK_STRING && text.p[last.end - 2] == '\\');
@@ -52,7 +46,7 @@ sql_outline(struct buf *out, struct str text)
 			continue;
 		if (last.kind != SQL_TOK_END && t.start > last.end)
 			buf_u8(out, ' ');
-		if (is_string(t) || t.kind == SQL_TOK_NUMBER)
+		if (sql_token_is_string(t) || t.kind == SQL_TOK_NUMBER)
 			buf_u8(out, '?');
 		else
 			buf_put(out, text.p + t.start, t.end - t.start);

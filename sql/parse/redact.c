@@ -185,12 +185,6 @@ struct context {
 	uint32_t n_role_tokens;
 };
 
-static bool
-is_string(struct sql_token t)
-{
-	return t.kind == SQL_TOK_STRING || t.kind == SQL_TOK_LITERAL;
-}
-
 /* What follows one of these words is not a list of a role's options. */
 static bool
 ends_role_options(struct str text, struct sql_token t)
@@ -394,7 +388,7 @@ static bool
 may_be_secret(
     const struct context *c, struct sql_lexer ahead, struct sql_token t)
 {
-	if (is_string(t) || t.kind == SQL_TOK_BROKEN)
+	if (sql_token_is_string(t) || t.kind == SQL_TOK_BROKEN)
 		return true;
 	return (c->assigned ||
 		   (expects_password(c, ahead.text) &&
@@ -440,7 +434,7 @@ skip_loose_value(
 		if (!next.kind || next.start != at ||
 		    sql_token_is_char(ahead.text, next, ';'))
 			return;
-		if (!is_string(t)) {
+		if (!sql_token_is_string(t)) {
 			/* A function call must stay visible. */
 			if (!expects_password(c, ahead.text) ||
 			    precedes(ahead, '('))
@@ -449,7 +443,7 @@ skip_loose_value(
 		} else if (at == lexer->at &&
 			   is_one_of(ahead.text.p[at], ",)]|:=<>")) {
 			return;
-		} else if (is_string(next)) {
+		} else if (sql_token_is_string(next)) {
 			lexer->at = at;
 			return;
 		}
@@ -474,7 +468,7 @@ put_masked(struct buf *out, struct str text, size_t end, unsigned depth)
 		    (depth &&
 			(is_misquoted(&c, text, t) || is_stray(&c, lexer, t)));
 		put_gap(out, between(text, at, t.start), false);
-		if (is_string(t) && depth < DEPTH_MAX && !foreign &&
+		if (sql_token_is_string(t) && depth < DEPTH_MAX && !foreign &&
 		    expects_code(&c, text))
 			put_code(out, &lexer, t, end, depth);
 		else

@@ -2,8 +2,10 @@
 
 #include <stdlib.h>
 
+#include "base/order.h"
+
 struct interval {
-	uint32_t first, end;
+	uint32_t first, end; /* order_u32 sorts by the leading field */
 };
 
 /* The intervals may overlap and have any order until `normalize` has run. */
@@ -44,14 +46,6 @@ sql_child_set_unite(struct sql_child_set *s, const struct sql_child_set *other)
 		    s, other->items[i].first, other->items[i].end);
 }
 
-static int
-by_first(const void *left, const void *right)
-{
-	const struct interval *x = left, *y = right;
-
-	return (x->first > y->first) - (x->first < y->first);
-}
-
 static void
 normalize(struct sql_child_set *s)
 {
@@ -59,7 +53,7 @@ normalize(struct sql_child_set *s)
 
 	if (s->n < 2)
 		return;
-	qsort(s->items, s->n, sizeof *s->items, by_first);
+	qsort(s->items, s->n, sizeof *s->items, order_u32);
 	for (uint32_t i = 1; i < s->n; i++)
 		if (s->items[i].first > s->items[last].end)
 			s->items[++last] = s->items[i];

@@ -6,6 +6,7 @@
 #include "expr/text/order_key.h"
 #include "sql/partition/child_set.h"
 #include "sql/partition/tree.h"
+#include "sql/value.h"
 
 #define DEPTH_MAX 16 /* of AND and OR */
 /* A shorter list is not worth dividing among the partitions. */
@@ -34,13 +35,6 @@ is_text(uint32_t type)
 	return type == EX_TEXT || type == EX_VARCHAR;
 }
 
-static bool
-same_order(uint32_t x, uint32_t y)
-{
-	return x == y || (ex_is_integer(x) && ex_is_integer(y)) ||
-	       (is_text(x) && is_text(y));
-}
-
 /* Whether e only widens an integer, or turns varchar into text. */
 static bool
 is_lossless_cast(const struct expr *e)
@@ -51,7 +45,7 @@ is_lossless_cast(const struct expr *e)
 		return e->typmod < 0 && is_text(e->type) &&
 		       is_text(e->args[0]->type);
 	return e->node == EX_CALL && e->n_args == 1 &&
-	       same_order(e->type, e->args[0]->type) &&
+	       sql_types_share_keys(e->type, e->args[0]->type) &&
 	       ex_find_cast(e->args[0]->type, e->type, EX_IMPLICIT, &cast) &&
 	       cast == e->u.func;
 }
@@ -99,7 +93,7 @@ is_key(const struct pruning *p, const struct expr *e, uint32_t *column)
 static bool
 is_value_for(const struct expr *e, const struct expr *key)
 {
-	return e->node == EX_CONST && same_order(e->type, key->type);
+	return e->node == EX_CONST && sql_types_share_keys(e->type, key->type);
 }
 
 /* Of two such types, a comparison converts to the one with the higher rank. */

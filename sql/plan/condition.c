@@ -64,16 +64,6 @@ sql_column_id(const struct sql_rel *r, const struct expr *e)
 	return 0;
 }
 
-bool
-sql_is_mixed(const struct sql_query *q, const struct expr *e)
-{
-	const struct sql_rel_col *col;
-	const struct sql_rel *r;
-
-	return e->node == EX_COLUMN &&
-	       sql_query_column(q, e->u.col, &r, &col) && col->mixed;
-}
-
 struct reading {
 	const struct sql_query *q;
 	uint64_t rels;

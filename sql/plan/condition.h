@@ -14,9 +14,6 @@ const struct sql_rel *sql_only_table(const struct sql_query *q, uint64_t rels);
 /* Returns the id of the column of table r that e is, perhaps behind a cast; or
  * 0. */
 uint32_t sql_column_id(const struct sql_rel *r, const struct expr *e);
-/* Whether e is a column with values of several types. A key on it finds more
- * values than are equal as text. */
-bool sql_is_mixed(const struct sql_query *q, const struct expr *e);
 /* Returns the number of constants that the conditions restrict e to, or 0. */
 uint32_t sql_pinned_values(const struct sql_conjs *conjs, const struct expr *e);
 

@@ -105,8 +105,6 @@ struct sql_reach {
 	uint32_t hints;                /* as in sql_scan_req */
 	struct sql_node_estimate estimate; /* only for EXPLAIN */
 };
-/* For qsort, of struct str. */
-int sql_by_bytes(const void *x, const void *y);
 /* Sorts them, and keeps each once; how many that is. */
 uint32_t sql_distinct_keys(struct str *keys, size_t n);
 /* Where the base row of ctx, with this primary key, stands in the index of a

@@ -3,6 +3,7 @@
  * that what it compares is not NULL, or bounds it more narrowly; a column that
  * has one of some constants makes the rest constant; each arm of an OR implies
  * it. */
+#include "expr/scalar/integer.h"
 #include "expr/text/equality.h"
 #include "expr/user_type.h"
 #include "sql/plan/plan_int.h"
@@ -44,12 +45,6 @@ struct bound {
 };
 
 static bool
-is_integer(uint32_t type)
-{
-	return type == EX_INT2 || type == EX_INT4 || type == EX_INT8;
-}
-
-static bool
 read_bound(const struct expr *e, struct bound *b)
 {
 	const char *op = e->node == EX_CALL && e->n_args == 2
@@ -61,8 +56,8 @@ read_bound(const struct expr *e, struct bound *b)
 		return false;
 	if (e->args[1]->node != EX_CONST || e->args[1]->u.con.null ||
 	    (e->args[0]->type != e->args[1]->type &&
-		!(is_integer(e->args[0]->type) &&
-		    is_integer(e->args[1]->type))) ||
+		!(ex_is_integer(e->args[0]->type) &&
+		    ex_is_integer(e->args[1]->type))) ||
 	    !ex_type(e->args[1]->type)->cmp)
 		return false;
 	*b = (struct bound){.x = e->args[0],
@@ -70,7 +65,7 @@ read_bound(const struct expr *e, struct bound *b)
 	    .lower = op[0] != '<',
 	    .upper = op[0] != '>',
 	    .incl = op[0] == '=' || op[1] == '='};
-	if (is_integer(b->v.type))
+	if (ex_is_integer(b->v.type))
 		b->v.type = EX_INT8;
 	return true;
 }

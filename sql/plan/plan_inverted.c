@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 #include "expr/inverted/opclass.h"
@@ -64,7 +65,7 @@ leaf_fraction(struct arena *a, const struct sql_index_statistics *s,
 	key = buf_view(&b);
 	if (q->op == EX_TERM_IS) {
 		found = s->n_terms ? bsearch(&key, s->terms, s->n_terms,
-					 sizeof key, sql_by_bytes)
+					 sizeof key, order_str)
 				   : NULL;
 		return found ? (double)s->term_frequencies[found - s->terms]
 			     : s->other_term;

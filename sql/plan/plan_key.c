@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/entry_table.h"
 #include "cluster/scan_hints.h"
 #include "cluster/shards.h"
@@ -137,27 +138,16 @@ sql_key_answers(const struct sql_key *k, const struct sql_conj *conj)
 	return k->empty || (bounds_by(k, n, conj, true) && !k->cols[n].has_eq);
 }
 
-int
-sql_by_bytes(const void *x, const void *y)
-{
-	return str_cmp(*(const struct str *)x, *(const struct str *)y);
-}
-
 uint32_t
 sql_distinct_keys(struct str *keys, size_t n)
 {
-	uint32_t kept = 0;
 	size_t rising = 1;
 
 	while (rising < n && str_cmp(keys[rising - 1], keys[rising]) < 0)
 		rising++;
 	if (rising >= n)
 		return (uint32_t)n;
-	qsort(keys, n, sizeof *keys, sql_by_bytes);
-	for (size_t i = 0; i < n; i++)
-		if (kept == 0 || !str_eq(keys[kept - 1], keys[i]))
-			keys[kept++] = keys[i];
-	return kept;
+	return (uint32_t)order_distinct(keys, n, sizeof *keys, order_str);
 }
 
 /* Appends the i-th column of the key. */
@@ -622,7 +612,7 @@ sql_probe_has(const struct sql_reach *r, struct arena *a, const struct val *row)
 		vals[i] = column_of_row(k, k->cols[i].col->id, row);
 	value = entry_prefix(k, a, vals);
 	return bsearch(&value, r->probe->values, r->probe->n_values,
-		   sizeof value, sql_by_bytes) != NULL;
+		   sizeof value, order_str) != NULL;
 }
 
 struct err *

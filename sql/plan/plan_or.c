@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "sql/plan/plan_int.h"
 #include "sql/rewrite/operands.h"
 
@@ -171,20 +172,13 @@ sql_key_note_or(struct sql_key *k, struct sql_conj *conj)
 
 /* ---- ranges ---- */
 
-static int
-by_start(const void *x, const void *y)
-{
-	return str_cmp(((const struct cl_key_range *)x)->start,
-	    ((const struct cl_key_range *)y)->start);
-}
-
 void
 sql_ranges_merge(struct sql_ranges *r)
 {
 	uint32_t kept = 0;
 
 	if (r->n > 1)
-		qsort(r->items, r->n, sizeof *r->items, by_start);
+		qsort(r->items, r->n, sizeof *r->items, order_str);
 	for (uint32_t i = 0; i < r->n; i++) {
 		struct cl_key_range *last = kept ? &r->items[kept - 1] : NULL;
 		struct cl_key_range next = r->items[i];

@@ -6,6 +6,7 @@
 #include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/scan.h"
+#include "sql/value.h"
 
 /* Larger statements gain little, and are left to the planner. */
 #define RELS_MAX       4u
@@ -20,20 +21,6 @@ struct finding {
 	uint32_t n_pairs;
 	bool more; /* there are other conditions */
 };
-
-static bool
-is_text(uint32_t type)
-{
-	return type == EX_TEXT || type == EX_VARCHAR;
-}
-
-/* Whether equal values of the two types have equal keys. */
-static bool
-share_keys(uint32_t x, uint32_t y)
-{
-	return x == y || (ex_is_integer(x) && ex_is_integer(y)) ||
-	       (is_text(x) && is_text(y));
-}
 
 static bool
 needs_run(const struct expr *e, void *arg)
@@ -59,7 +46,7 @@ static bool
 note_value(struct finding *f, const struct expr *column, const struct expr *e)
 {
 	if (!column || f->values[column->u.col] ||
-	    !share_keys(column->type, e->type) ||
+	    !sql_types_share_keys(column->type, e->type) ||
 	    sql_expr_any(e, needs_run, NULL))
 		return false;
 	f->values[column->u.col] = e;
@@ -89,7 +76,7 @@ note_condition(struct finding *f, const struct expr *e, unsigned depth)
 	if (note_value(f, x, e->args[1]) || note_value(f, y, e->args[0]))
 		return;
 	f->more = true;
-	if (x && y && share_keys(x->type, y->type) &&
+	if (x && y && sql_types_share_keys(x->type, y->type) &&
 	    f->n_pairs < EQUALITIES_MAX) {
 		f->pairs[f->n_pairs][0] = x->u.col;
 		f->pairs[f->n_pairs++][1] = y->u.col;
@@ -225,7 +212,7 @@ sql_point_key(
 		uint32_t type = cl_table_column_id(t, t->pkey[i])->type;
 
 		if (ex_eval(ctx, point->values[i], &vals[i]) ||
-		    !share_keys(vals[i].type, type) ||
+		    !sql_types_share_keys(vals[i].type, type) ||
 		    !sql_value_as(type, &vals[i]) ||
 		    (val_has_bytes(type) && vals[i].u.s.len > CL_KEY_MAX))
 			return false;

@@ -296,13 +296,6 @@ with_join(struct arena *a, const struct sql_query *from,
 	return q;
 }
 
-static bool
-is_column(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN || e->node == EX_BOUND;
-}
-
 /* Whether this node, apart from its arguments, may fail for some row. */
 static bool
 may_fail(const struct expr *e, void *arg)
@@ -310,7 +303,7 @@ may_fail(const struct expr *e, void *arg)
 	struct expr node = *e, columns[2], *args[2] = {columns, columns + 1};
 
 	if ((e->node != EX_CALL && e->node != EX_TYPMOD) ||
-	    !sql_expr_any(e, is_column, arg))
+	    !sql_expr_any(e, sql_is_variable, arg))
 		return false;
 	if (e->n_args > 2)
 		return true;

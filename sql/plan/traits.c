@@ -198,13 +198,6 @@ sql_grouping_varies(struct sql_exec *x, const struct sql_query *q)
 
 /* ---- whether rows may be read ahead ---- */
 
-static bool
-is_volatile_call(const struct expr *e, void *walk)
-{
-	(void)walk;
-	return e->node == EX_CALL && e->u.func->volatility == EX_VOLATILE;
-}
-
 /* Set operations and set-returning outputs count as volatile. */
 static void
 note_volatile_rel(struct sql_walk *w, const struct sql_rel *r)
@@ -222,7 +215,7 @@ bool
 sql_input_is_volatile(const struct sql_query *q)
 {
 	struct sql_walk w = {
-	    .expr = is_volatile_call, .rel = note_volatile_rel};
+	    .expr = sql_is_volatile_call, .rel = note_volatile_rel};
 
 	if (q->from)
 		sql_walk_tree(&w, q->from);

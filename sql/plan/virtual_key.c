@@ -193,29 +193,20 @@ take_literal(struct arena *a, struct str *pattern, const char *special)
 	return val_str(EX_TEXT, str_of(text, n));
 }
 
-static bool
-take(struct str *pattern, char c)
-{
-	if (!pattern->len || pattern->p[0] != c)
-		return false;
-	*pattern = str_skip(*pattern, 1);
-	return true;
-}
-
 /* ^name$ or ^(name|...)$ */
 static bool
 add_regex(struct search *s, uint32_t column, struct str pattern)
 {
 	bool group;
 
-	if (!take(&pattern, '^'))
+	if (!str_take(&pattern, STR("^")))
 		return false;
-	group = take(&pattern, '(');
+	group = str_take(&pattern, STR("("));
 	do {
 		if (!add_key(s, column,
 			take_literal(s->x->arena, &pattern, "\\^$.|?*+()[]{}")))
 			return false;
-	} while (group && take(&pattern, '|'));
+	} while (group && str_take(&pattern, STR("|")));
 	return str_eq(pattern, str_c(group ? ")$" : "$"));
 }
 

@@ -1,12 +1,6 @@
 /* The tokens of PL/pgSQL: those of SQL, and a few symbols of two characters. */
 #include "sql/plpgsql/parser.h"
 
-static struct str
-text_of(const struct pl_parser *p, struct sql_token t)
-{
-	return str_of(p->lexer.text.p + t.start, t.end - t.start);
-}
-
 static bool
 in_list(struct str word, const char *list)
 {
@@ -37,7 +31,7 @@ sql_pl_at(const struct pl_parser *p, const char *list)
 {
 	return (p->token.kind == SQL_TOK_WORD ||
 		   p->token.kind == SQL_TOK_CHAR) &&
-	       in_list(text_of(p, p->token), list);
+	       in_list(sql_token_text(p->lexer.text, p->token), list);
 }
 
 bool
@@ -68,7 +62,7 @@ bool
 sql_pl_at_name(const struct pl_parser *p)
 {
 	if (p->token.kind == SQL_TOK_QUOTED)
-		return text_of(p, p->token).p[0] == '"';
+		return sql_token_text(p->lexer.text, p->token).p[0] == '"';
 	return p->token.kind == SQL_TOK_PARAM ||
 	       (p->token.kind == SQL_TOK_WORD &&
 		   !sql_pl_at(p, "all begin by case declare else end execute "
@@ -125,7 +119,7 @@ sql_pl_error(const struct pl_parser *p, const char *message)
 		return ERR(p->arena, ERRCODE_SYNTAX_ERROR, "%s at end of input",
 		    message);
 	return ERR(p->arena, ERRCODE_SYNTAX_ERROR, "%s at or near \"%.*s\"",
-	    message, STR_FMT(text_of(p, p->token)));
+	    message, STR_FMT(sql_token_text(p->lexer.text, p->token)));
 }
 
 static struct err *

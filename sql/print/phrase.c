@@ -214,8 +214,7 @@ place_item(struct writer *w, struct frame *in, size_t start)
 		return;
 	while (line > in->start && w->out.p[line - 1] != '\n')
 		line--;
-	w->moved.len = 0;
-	buf_str(&w->moved, str_skip(buf_view(&w->out), start));
+	buf_set(&w->moved, str_skip(buf_view(&w->out), start));
 	item = buf_view(&w->moved);
 	w->out.len = start;
 	if (item.p[0] == '\n')

@@ -8,13 +8,6 @@
 #define FN_TID_EQ 1292u
 
 static bool
-is_column_ev(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_COLUMN || e->node == EX_BOUND;
-}
-
-static bool
 is_leakproof(const struct expr *e, unsigned depth)
 {
 	const struct sql_sub *sub = sql_sub_of(e);
@@ -23,7 +16,7 @@ is_leakproof(const struct expr *e, unsigned depth)
 			e->n_args == sub->n_left && depth < DEPTH_MAX &&
 			is_leakproof(sub->test, depth + 1);
 
-	if (depth >= DEPTH_MAX || !sql_expr_any(e, is_column_ev, NULL))
+	if (depth >= DEPTH_MAX || !sql_expr_any(e, sql_is_variable, NULL))
 		return depth < DEPTH_MAX;
 	if (!compares && !ex_node_is(e, EX_LEAKPROOF))
 		return false;
@@ -50,14 +43,14 @@ is_tid_lookup(const struct expr *e)
 	if (e->node == EX_ANY_OF)
 		return e->args[0]->node == EX_COLUMN &&
 		       is_tid_equality(e->args[2]) &&
-		       !sql_expr_any(e->args[1], is_column_ev, NULL);
+		       !sql_expr_any(e->args[1], sql_is_variable, NULL);
 	if (sub)
 		return sub->kind == SQL_SUB_ANY && e->n_args == 1 &&
 		       e->args[0]->node == EX_COLUMN &&
 		       is_tid_equality(sub->test);
 	for (int i = 0; i < 2 && is_tid_equality(e); i++)
 		if (e->args[i]->node == EX_COLUMN &&
-		    !sql_expr_any(e->args[1 - i], is_column_ev, NULL))
+		    !sql_expr_any(e->args[1 - i], sql_is_variable, NULL))
 			return true;
 	return false;
 }

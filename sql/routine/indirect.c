@@ -200,15 +200,8 @@ sql_calls_indirectly(const struct sql_bind *b)
 	return any_domain_calls(c, b->env->database);
 }
 
-static bool
-is_routine_call(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_CALL && e->u.func->stored;
-}
-
 bool
 sql_expr_calls_routines(const struct expr *e)
 {
-	return sql_expr_any(e, is_routine_call, NULL);
+	return sql_expr_any(e, sql_is_stored_call, NULL);
 }

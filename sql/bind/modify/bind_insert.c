@@ -353,13 +353,6 @@ is_plain_values(const struct sql_select *s)
 	       !s->limit && !s->offset && !s->n_locking;
 }
 
-static bool
-is_set_call(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_CALL && e->u.func->set;
-}
-
 /* A single row of VALUES that calls a set-returning function is a select list.
  */
 static const struct sql_insert *
@@ -402,7 +395,7 @@ insert_source(struct sql_bind *b, struct sql_change *ch,
 	c.sets = s->source->n_values == 1;
 	TRY(insert_values(&c, ch, s, cols, n_cols));
 	for (uint32_t i = 0; c.sets && i < ch->n_targets; i++)
-		if (sql_expr_any(ch->query->rows[0][i], is_set_call, NULL))
+		if (sql_expr_any(ch->query->rows[0][i], sql_is_set_call, NULL))
 			return insert_query(
 			    b, ch, as_select(b->arena, s), cols, n_cols);
 	return NULL;

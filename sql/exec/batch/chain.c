@@ -208,11 +208,8 @@ static bool
 is_mixed(const struct expr *e, void *arg)
 {
 	const struct dividing *d = arg;
-	const struct sql_rel_col *col;
-	const struct sql_rel *r;
 
-	return e->node == EX_COLUMN &&
-	       sql_query_column(d->q, e->u.col, &r, &col) && col->mixed;
+	return sql_is_mixed(d->q, e);
 }
 
 /* Gives a condition to the fetch over `rels`, unless that returns false. */

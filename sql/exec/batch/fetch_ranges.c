@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/guard.h"
+#include "base/order.h"
 #include "cluster/key.h"
 #include "sql/exec/batch/batch_int.h"
 #include "sql/exec/batch/lookahead.h"
@@ -251,7 +252,7 @@ cut_pieces(struct reading *g)
 	int depth = 0;
 
 	if (g->n_edges)
-		qsort(g->edges, g->n_edges, sizeof *g->edges, sql_by_bytes);
+		qsort(g->edges, g->n_edges, sizeof *g->edges, order_str);
 	r->ranges = NEW_N(g->run->arena, struct cl_key_range, g->n_edges + 1);
 	r->keys = NEW_N(g->run->arena, struct str, g->n_edges + 1);
 	r->n_ranges = r->n_keys = r->n_places = 0;

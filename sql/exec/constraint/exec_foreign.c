@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/order.h"
 #include "cluster/feature.h"
 #include "cluster/hierarchy.h"
 #include "cluster/key.h"
@@ -124,17 +125,9 @@ open_down(struct sql_exec *x, struct sql_ties *ties, const struct cl_foreign *f)
 }
 
 struct ranked {
-	uint64_t rank;
+	uint64_t rank; /* first, as the sort key */
 	const struct cl_foreign *f;
 };
-
-static int
-by_rank(const void *left, const void *right)
-{
-	const struct ranked *x = left, *y = right;
-
-	return (x->rank > y->rank) - (x->rank < y->rank);
-}
 
 /* One foreign key acts on all partitions of its table before the next does.
  * Otherwise a child could move to a partition that has had its turn. */
@@ -151,7 +144,7 @@ open_all_down(struct sql_exec *x, struct sql_ties *ties, uint32_t n)
 			    (uint64_t)sql_foreign_declared(c, f)->id << 32 |
 				f->id,
 			    f};
-	qsort(all, n, sizeof *all, by_rank);
+	qsort(all, n, sizeof *all, order_u64);
 	for (uint32_t i = 0; i < n; i++)
 		TRY(open_down(x, ties, all[i].f));
 	return NULL;

@@ -93,12 +93,6 @@ struct writing {
 	uint32_t edit; /* the number of the one that is being added */
 };
 
-static bool
-moves(const struct sql_edit *e)
-{
-	return e->old && e->next && !str_eq(e->key, e->next_key);
-}
-
 static inline void
 add(struct writing *wr, struct gathered *g, struct sql_edit *e,
     const struct sql_write *w)
@@ -111,7 +105,8 @@ add(struct writing *wr, struct gathered *g, struct sql_edit *e,
 	g->w[g->n] = *w;
 	/* A row and its values, or its old place and its new one; and what is
 	 * known of its parents and children is known of the row as read. */
-	g->w[g->n].tied = wr->unique || wr->ties || moves(e) || e->leaves;
+	g->w[g->n].tied =
+	    wr->unique || wr->ties || sql_edit_changes_key(e) || e->leaves;
 	g->w[g->n].whole = wr->ties != NULL;
 	g->w[g->n].edit = wr->edit;
 	g->w[g->n].order = e->order;
@@ -125,7 +120,7 @@ add_row(struct writing *wr, struct sql_edit *e, bool key_stays)
 	struct sql_write w = {
 	    .table = wr->table, .key = e->key, .stamp = e->stamp};
 
-	if (e->old && (!e->next || moves(e))) {
+	if (e->old && (!e->next || sql_edit_changes_key(e))) {
 		struct sql_write gone = w;
 
 		gone.kind = SQL_DELETE;
@@ -139,7 +134,7 @@ add_row(struct writing *wr, struct sql_edit *e, bool key_stays)
 	w.old = e->old;
 	w.kind = SQL_UPDATE;
 	w.key_stays = key_stays;
-	if (!e->old || moves(e)) {
+	if (!e->old || sql_edit_changes_key(e)) {
 		w.kind = SQL_INSERT;
 		w.key = e->next_key;
 		w.stamp = 0;
@@ -208,7 +203,7 @@ meets_other(
 	if (wr->excludes && !e->upsert)
 		return meets_accepted(wr, e, ws);
 	alone = claim(wr, wr->table, e->key);
-	if (moves(e))
+	if (sql_edit_changes_key(e))
 		alone &= claim(wr, wr->table, e->next_key);
 	for (uint32_t i = 0; i < ws->n; i++)
 		if (!sql_unique_is_guard(&ws->items[i]))

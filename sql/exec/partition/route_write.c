@@ -151,12 +151,6 @@ changes_partition(const struct sql_edit *e)
 	       sql_routed_table(e->key) != sql_routed_table(e->next_key);
 }
 
-static bool
-changes_key(const struct sql_edit *e)
-{
-	return e->old && e->next && !str_eq(e->key, e->next_key);
-}
-
 /* The source relies on the inserts of one call having distinct keys. */
 static struct err *
 check_distinct(const struct groups *gs, const struct group *g)
@@ -206,7 +200,8 @@ announce(const struct groups *gs, const struct group *g)
 		for (uint32_t i = 0; i < g->n; i++) {
 			const struct sql_edit *e = g->es[i];
 
-			if (e->on || changes_key(e) || (unique && e->next))
+			if (e->on || sql_edit_changes_key(e) ||
+			    (unique && e->next))
 				continue;
 			writes = arena_more(
 			    gs->arena, writes, n, &cap, sizeof *writes);
@@ -345,7 +340,7 @@ lock_moving(const struct groups *gs, struct sql_edit *const *es, uint32_t n,
 	bool *found;
 
 	for (uint32_t i = 0; i < n; i++)
-		if (changes_key(es[i])) {
+		if (sql_edit_changes_key(es[i])) {
 			keys =
 			    arena_more(gs->arena, keys, k, &cap, sizeof *keys);
 			keys[k++] = es[i]->key;
@@ -356,7 +351,7 @@ lock_moving(const struct groups *gs, struct sql_edit *const *es, uint32_t n,
 	found = NEW_N(gs->arena, bool, k);
 	TRY(sql_get_rows(gs->x, gs->arena, &req, keys, k, rows, found));
 	for (uint32_t i = k = 0; i < n; i++)
-		if (changes_key(es[i])) {
+		if (sql_edit_changes_key(es[i])) {
 			stale[i] = !found[k] || rows[k].stamp != es[i]->stamp;
 			k++;
 		}
@@ -476,7 +471,7 @@ sql_route_write(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	struct err *e = write_routed(x, t, a, es, n, last);
 
 	for (uint32_t i = 0; err_is(e, ERRCODE_UNIQUE_VIOLATION) && i < *n; i++)
-		if (changes_key(es[i]) && !es[i]->on)
+		if (sql_edit_changes_key(es[i]) && !es[i]->on)
 			TRY(check_vanished(x, a, t, es[i]->key, es[i]->stamp));
 	return e;
 }

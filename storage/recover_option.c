@@ -6,6 +6,7 @@
 #include "base/world_real.h"
 #include "cluster/secrets.h"
 #include "storage/engine/datadir.h"
+#include "storage/engine/files.h"
 #include "storage/engine/quarantine.h"
 #include "storage/engine/sizing.h"
 #include "storage/recover/recover.h"
@@ -22,17 +23,11 @@ struct command {
 	struct err *error;
 };
 
-static bool
-exists(struct arena *a, const char *dir, const char *file)
-{
-	return access(arena_printf(a, "%s/%s", dir, file), F_OK) == 0;
-}
-
 /* The engine would create a directory that is missing. */
 static struct err *
 check_directory(struct arena *a, const char *dir)
 {
-	if (!exists(a, dir, "VERSION"))
+	if (!st_file_exists(a, dir, "VERSION"))
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "\"%s\" is not a data directory", dir);
 	/* Opening it would move the files, and create empty ones. */
@@ -61,10 +56,10 @@ check_survivors(struct command *x)
 		if (st_survivor_is_remote(name))
 			continue;
 		TRY(check_directory(a, name));
-		if (!exists(a, key_dir, "cluster.key"))
+		if (!st_file_exists(a, key_dir, "cluster.key"))
 			key_dir = name;
 	}
-	if (!*key && !exists(a, key_dir, "cluster.key"))
+	if (!*key && !st_file_exists(a, key_dir, "cluster.key"))
 		return err_hint(ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 				    "--recover needs the cluster key"),
 		    "Set cluster.key_file.");

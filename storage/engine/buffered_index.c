@@ -219,8 +219,7 @@ choose(struct st_union_cursor *c, struct str *k, struct str *v)
 	s = buffer_is_next(c) ? &c->buffered : &c->stored;
 	if (!s->valid || kv_failed(c->base.kv))
 		return false;
-	c->key.len = 0;
-	buf_str(&c->key, s->key);
+	buf_set(&c->key, s->key);
 	*k = buf_view(&c->key);
 	*v = str_skip(s->value, s == &c->buffered);
 	return true;

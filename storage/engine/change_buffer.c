@@ -323,8 +323,7 @@ struct merge {
 static void
 merge_record(struct kv *kv, struct merge *m, struct str key, struct str value)
 {
-	m->last.len = 0;
-	buf_str(&m->last, key);
+	buf_set(&m->last, key);
 	key = buf_view(&m->last);
 	if (value.len) {
 		struct str entry = str_skip(key, ST_BUFFERED_PREFIX.len);
@@ -416,8 +415,7 @@ advance(struct st_change_buffer *b, const struct merge *m)
 	atomic_fetch_add(&b->merged, m->bytes < size ? m->bytes : size);
 	metric_add(M_ENGINE_ENTRIES_MERGED, m->entries);
 	b->pass_records += m->records;
-	b->position.len = 0;
-	buf_str(&b->position, buf_view(&m->last));
+	buf_set(&b->position, buf_view(&m->last));
 }
 
 static uint32_t
@@ -430,12 +428,6 @@ records_of_job(const struct st_change_buffer *b)
 	return pages < MERGE_RECORDS_MAX ? (uint32_t)pages : MERGE_RECORDS_MAX;
 }
 
-static void
-free_root_ev(void *arg)
-{
-	arena_free(arg);
-}
-
 bool
 st_change_buffer_merge(struct engine *e)
 {
@@ -445,7 +437,7 @@ st_change_buffer_merge(struct engine *e)
 	bool ok;
 
 	ASSERT(b->claimed);
-	arena_cleanup(owner, free_root_ev, m.arena);
+	arena_cleanup(owner, arena_free_ev, m.arena);
 	if (!b->position.len)
 		begin_pass(b);
 	m.after = buf_view(&b->position);

@@ -184,13 +184,6 @@ region_of(struct kv *kv, uint32_t table, struct cl_span span)
 	return *bucket = g;
 }
 
-static void
-set_key(struct buf *b, struct str pk)
-{
-	b->len = 0;
-	buf_str(b, pk);
-}
-
 static bool
 is_of_region(struct str head, struct str key, struct str value,
     struct st_range_tombstone *r)
@@ -217,14 +210,14 @@ look_up(struct kv *kv, struct region *g, struct str pk, bool backwards)
 	if (found && str_cmp(r.start, pk) <= 0) {
 		g->stamp = r.stamp;
 		g->mixed = r.mixed;
-		set_key(&g->start, r.start);
-		set_key(&g->end, r.end);
+		buf_set(&g->start, r.start);
+		buf_set(&g->end, r.end);
 	} else {
 		g->stamp = 0;
-		set_key(&g->end, found ? r.start : STR_NONE);
+		buf_set(&g->end, found ? r.start : STR_NONE);
 		found = backwards && kv_seek_before(c, after, &k, &v) &&
 			is_of_region(after, k, v, &r);
-		set_key(&g->start, found ? r.end : backwards ? STR_NONE : pk);
+		buf_set(&g->start, found ? r.end : backwards ? STR_NONE : pk);
 	}
 	kv_close(c);
 }
@@ -299,7 +292,7 @@ st_range_room(
 {
 	const struct region *g = locate(kv, table_of(key), key, width_of(span));
 
-	set_key(limit, buf_view(&g->end));
+	buf_set(limit, buf_view(&g->end));
 	return !g->stamp;
 }
 

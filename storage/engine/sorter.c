@@ -180,7 +180,6 @@ st_sorter_next(struct st_sorter *s, struct str *key, struct str *value)
 		if (sorter_next(s->sorter, key, value))
 			return false;
 	} while (key->len && str_eq(*key, buf_view(&s->last)));
-	s->last.len = 0;
-	buf_str(&s->last, *key);
+	buf_set(&s->last, *key);
 	return true;
 }

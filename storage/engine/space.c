@@ -9,6 +9,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/order.h"
 #include "base/world_real.h"
 #include "storage/engine/engine_wt.h"
 #include "storage/engine/horizon.h"
@@ -60,16 +61,10 @@ struct st_space {
 	_Atomic uint64_t reusable;
 };
 
-static uint64_t
-lesser(uint64_t a, uint64_t b)
-{
-	return a < b ? a : b;
-}
-
 uint64_t
 engine_wt_reserve(const struct engine_config *conf, uint64_t total)
 {
-	uint64_t need = lesser(conf->cache_bytes, SMALL_CACHE) +
+	uint64_t need = u64_min(conf->cache_bytes, SMALL_CACHE) +
 			4 * conf->log_file_bytes + conf->checkpoint_log_bytes;
 
 	if (conf->disk_reserve)
@@ -82,15 +77,15 @@ st_space_limits(const struct engine_config *conf, uint64_t disk_size)
 {
 	struct st_space_limits l = {
 	    .reserve = engine_wt_reserve(conf, disk_size)};
-	uint64_t small = lesser(conf->cache_bytes, SMALL_CACHE);
+	uint64_t small = u64_min(conf->cache_bytes, SMALL_CACHE);
 
 	/* Two more log files, and the pages that deletions change between two
 	 * checkpoints of the reclaiming thread. */
-	l.floor = lesser(l.reserve / 2, 2 * conf->log_file_bytes + small / 8);
-	l.spare = lesser(
-	    lesser(l.reserve / 2, SPARE_MAX), l.floor + conf->log_file_bytes);
+	l.floor = u64_min(l.reserve / 2, 2 * conf->log_file_bytes + small / 8);
+	l.spare = u64_min(
+	    u64_min(l.reserve / 2, SPARE_MAX), l.floor + conf->log_file_bytes);
 	/* They must fit into the half of the reserve that no write takes. */
-	l.dirty = lesser(conf->cache_bytes / 4 * 3, l.reserve / 10 * 3);
+	l.dirty = u64_min(conf->cache_bytes / 4 * 3, l.reserve / 10 * 3);
 	if (l.dirty < small / 10 * 6)
 		l.dirty = small / 10 * 6;
 	return l;
@@ -315,8 +310,8 @@ needed_to_open(const struct st_space *s)
 {
 	uint64_t log = st_dir_bytes(s->conf->dir, ST_LOG_PREFIX "*");
 
-	log -= lesser(log, s->conf->log_file_bytes);
-	return lesser(s->limits.reserve / 2, s->limits.floor + 2 * log);
+	log -= u64_min(log, s->conf->log_file_bytes);
+	return u64_min(s->limits.reserve / 2, s->limits.floor + 2 * log);
 }
 
 struct err *
@@ -388,13 +383,13 @@ st_space_now(const struct st_space *s)
 uint64_t
 st_space_headroom(const struct st_space *s)
 {
-	return s->unused - lesser(s->unused, s->limits.reserve / 2);
+	return s->unused - u64_min(s->unused, s->limits.reserve / 2);
 }
 
 uint64_t
 st_space_surplus(const struct st_space *s)
 {
-	return s->unused - lesser(s->unused, s->limits.reserve);
+	return s->unused - u64_min(s->unused, s->limits.reserve);
 }
 
 void

@@ -5,6 +5,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/order.h"
 #include "base/probe.h"
 #include "base/spill.h"
 #include "cluster/exchange.h"
@@ -376,15 +377,6 @@ struct reading {
 	int error;
 };
 
-static int
-by_attempt(const void *x, const void *y)
-{
-	uint32_t i = ((const struct cl_exchange_attempt *)x)->id;
-	uint32_t k = ((const struct cl_exchange_attempt *)y)->id;
-
-	return (i > k) - (i < k);
-}
-
 static bool
 is_wanted(const struct cl_exchange_get *m, const struct stored *b)
 {
@@ -392,7 +384,7 @@ is_wanted(const struct cl_exchange_get *m, const struct stored *b)
 		return false;
 	if (!m->n_voided ||
 	    !bsearch(&(struct cl_exchange_attempt){b->attempt}, m->voided,
-		m->n_voided, sizeof *m->voided, by_attempt))
+		m->n_voided, sizeof *m->voided, order_u32))
 		return true;
 	CODE_PROBE("exchange_block_voided", true);
 	return mutate("voided_block_read");

@@ -244,8 +244,7 @@ read_spans(
 			e = add_row(r, s->slot, arena_str(c->arena, k), v);
 		if (e || r->full)
 			break;
-		last.len = 0;
-		buf_str(&last, k);
+		buf_set(&last, k);
 		more = kv_next(cur, &k, &v);
 	}
 	for (struct st_span *s = spans; s < spans + n; s++) {

@@ -48,8 +48,7 @@ merge_block(struct st_node *n, struct st_entry_merge m, uint64_t until_us)
 	do {
 		ok = engine_run(n->engine, ST_LANE_META, ENGINE_WRITE,
 			 merge_job, &m) != ENGINE_FULL;
-		position.len = 0;
-		buf_str(&position, m.next);
+		buf_set(&position, m.next);
 		m.from = buf_view(&position);
 		arena_reset(m.arena);
 	} while (ok && position.len && may_go_on(n, until_us));

@@ -565,9 +565,7 @@ fill_empty_slots(struct st_node *n, const struct cl_placement *p,
 static bool
 leads(struct st_node *n, const struct cl_placement *p, uint32_t slot)
 {
-	const struct st_group *g = st_group_find(n, p->id, (uint16_t)slot);
-
-	return g && g->state == ST_GROUP_LEADING;
+	return st_group_is_leading(st_group_find(n, p->id, (uint16_t)slot));
 }
 
 /* Scans wait for a leader's public index. */

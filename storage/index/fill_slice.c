@@ -90,8 +90,7 @@ fill_some(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 		s->bytes += k.len + v.len;
 		if (i->collated)
 			s->bytes += st_collation_cost(s->catalog, k, v);
-		last.len = 0;
-		buf_str(&last, k);
+		buf_set(&last, k);
 		more = st_slice_next(&rows, &k, &v);
 	}
 	if (more || rows.paused.len)

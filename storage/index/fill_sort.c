@@ -87,12 +87,8 @@ struct str
 st_sorted_row_key(
     struct arena *a, uint32_t table, const struct st_sorted_entry *e)
 {
-	struct buf key;
-
-	buf_init(&key, a);
-	cl_key_prefix(&key, table, cl_key_slot_of(e->key));
-	buf_str(&key, str_skip(e->key, CL_KEY_PREFIX + e->columns));
-	return buf_view(&key);
+	return st_key_of(a, table, cl_key_slot_of(e->key),
+	    str_skip(e->key, CL_KEY_PREFIX + e->columns));
 }
 
 /* ---- reading, on an engine thread ---- */
@@ -217,8 +213,7 @@ add_row(
 static void
 move_to(struct page *p, struct str pk)
 {
-	p->at.len = 0;
-	buf_str(&p->at, pk);
+	buf_set(&p->at, pk);
 }
 
 /* An error ends the page before its row. */
@@ -375,8 +370,7 @@ end_page(const struct page *p)
 	bool whole = p->ended && !p->stopped;
 	bool last = p->stopped || !s->sorting->room || s->sorting->error;
 
-	s->at.len = 0;
-	buf_str(&s->at, buf_view(&p->at));
+	buf_set(&s->at, buf_view(&p->at));
 	if (!whole && !last)
 		return;
 	for (struct st_fill_part *part = p->first; part < p->end; part++)

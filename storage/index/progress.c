@@ -1,5 +1,6 @@
 #include "storage/index/progress.h"
 
+#include "base/order.h"
 #include "cluster/entry_table.h"
 #include "storage/raft/group.h"
 #include "storage/rows/counts.h"
@@ -19,12 +20,6 @@ struct progress {
 	struct cl_backfill out;
 };
 
-static uint64_t
-least(uint64_t x, uint64_t y)
-{
-	return x < y ? x : y;
-}
-
 static void
 count_job(struct kv *kv, void *arg)
 {
@@ -41,7 +36,7 @@ count_job(struct kv *kv, void *arg)
 
 		st_index_read(kv, p->arena, p->def->id, g->gid.slot, &r);
 		p->out.total += total;
-		p->out.done += least(least(total, g->entries),
+		p->out.done += u64_min(u64_min(total, g->entries),
 		    p->def->ordered || r.state == ST_INDEX_WHOLE ? total
 								 : g->local);
 	}

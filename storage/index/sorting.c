@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "base/log.h"
+#include "base/order.h"
 #include "storage/engine/sorter.h"
 
 /* The first sort at a node takes a share of the cache's size, the second half
@@ -20,12 +21,6 @@
 #define FILTER_SHARE 32u /* of the cache's size */
 #define FILTER_MAX   (4u << 20)
 
-static uint64_t
-least(uint64_t x, uint64_t y)
-{
-	return x < y ? x : y;
-}
-
 static void
 end_ev(void *arg)
 {
@@ -39,19 +34,20 @@ struct st_sorting *
 st_sorting_new(struct st_node *n, struct arena *a, uint32_t table)
 {
 	struct st_sorting *s = NEW(a, struct st_sorting);
-	uint64_t memory = least(n->conf.cache_bytes / MEMORY_SHARE, MEMORY_MAX);
+	uint64_t memory =
+	    u64_min(n->conf.cache_bytes / MEMORY_SHARE, MEMORY_MAX);
 
 	if (!n->fill.written)
 		n->fill.written = st_written_new(n->arena,
-		    least(n->conf.cache_bytes / FILTER_SHARE, FILTER_MAX));
+		    u64_min(n->conf.cache_bytes / FILTER_SHARE, FILTER_MAX));
 	s->written = n->fill.written;
 	s->table = table;
 	memory /= st_written_watch(s->written, table);
 	if (memory < MEMORY_MIN)
 		memory = MEMORY_MIN;
 	s->sorter = st_sorter_new(n->conf.dir, memory);
-	s->room = least(least((uint64_t)n->conf.resync_page * ROUND_PAGES,
-			    memory / MEMORY_PER_RUN * memory),
+	s->room = u64_min(u64_min((uint64_t)n->conf.resync_page * ROUND_PAGES,
+			      memory / MEMORY_PER_RUN * memory),
 	    engine_headroom(n->engine) / HEADROOM_SHARE);
 	arena_cleanup(a, end_ev, s);
 	return s;
@@ -71,7 +67,7 @@ st_sorting_add(struct st_sorting *s, struct str key, struct str value)
 {
 	if (!s->error && !st_sorter_add(s->sorter, key, value))
 		s->error = errno ? errno : EIO;
-	s->room -= least(s->room, key.len + value.len + 2 * sizeof(uint32_t));
+	s->room -= u64_min(s->room, key.len + value.len + 2 * sizeof(uint32_t));
 }
 
 bool

@@ -212,8 +212,7 @@ advance(const struct st_claims *c, const struct st_span *s, struct walk *w)
 		cond_broadcast(&c->node->fill.done);
 	if (!upto.len)
 		return false;
-	w->upto.len = 0;
-	buf_str(&w->upto, upto);
+	buf_set(&w->upto, upto);
 	return true;
 }
 
@@ -436,8 +435,7 @@ chunks_are_lost(const struct st_claims *c, struct awaited *w)
 	const struct st_entry *oldest = oldest_prepare(g);
 
 	if (w->stamp != row->stamp || !str_eq(buf_view(&w->key), row->key)) {
-		w->key.len = 0;
-		buf_str(&w->key, row->key);
+		buf_set(&w->key, row->key);
 		w->stamp = row->stamp;
 		w->reads = 0;
 	} else if (oldest && oldest->index <= w->fence &&
@@ -607,8 +605,7 @@ begin_sweep(struct st_node *n, struct backfill *b)
 			continue;
 		w->rows += g->loaded;
 		if (g->loaded == g->read) {
-			w->upto.len = 0;
-			buf_str(&w->upto, buf_view(&g->upto));
+			buf_set(&w->upto, buf_view(&g->upto));
 			w->whole = g->end;
 			w->unsaved = true;
 			cond_broadcast(&n->fill.done);

@@ -184,8 +184,7 @@ st_unique_sort_read(struct st_unique_sort *s, struct st_claims *c)
 		ended &= x->end;
 		if (!x->upto.len)
 			continue;
-		g->upto.len = 0;
-		buf_str(&g->upto, x->upto);
+		buf_set(&g->upto, x->upto);
 	}
 	if (ended || c->why.len || c->incomplete.key.len || !s->sorting->room ||
 	    s->sorting->error)

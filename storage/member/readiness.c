@@ -46,16 +46,6 @@ has_bare_quorum(struct st_node *n, const uint32_t *voters, uint32_t count)
 	return left == count / 2 + 1;
 }
 
-static bool
-reaches_all(struct st_node *n, const struct cl_slot_map *s)
-{
-	for (uint32_t i = 0; i < s->n; i++)
-		if (s->members[i] != n->id.member &&
-		    !st_link_alive(n, s->members[i]))
-			return false;
-	return true;
-}
-
 /* Whether all nodes that are not lost have long refused to send the replica.
  * Waiting would not end, and the update that it halts may bring the cure. */
 static bool
@@ -89,7 +79,8 @@ group_waits(struct st_node *n, const struct cl_placement *p, uint16_t slot)
 	    (g && has_no_source(g, &p->slots[slot])))
 		return false;
 	/* With a voter down, the comparison of the logs would not end. */
-	if (had && st_torn_abstains(n, g) && reaches_all(n, &p->slots[slot]))
+	if (had && st_torn_abstains(n, g) &&
+	    st_link_all_alive(n, &p->slots[slot]))
 		return true;
 	if (!g || !st_group_loaded(g) ||
 	    !cl_ids_have(g->raft->members, g->raft->n_members, n->id.member))

@@ -258,8 +258,7 @@ static struct err *
 follow_order(struct restore *r, struct str key)
 {
 	if (cl_key_cmp(key, buf_view(&r->last)) > 0) {
-		r->last.len = 0;
-		buf_str(&r->last, key);
+		buf_set(&r->last, key);
 		return NULL;
 	}
 	LOG(r->world, LOG_INFO, "restore", "bulk_load_ended", "rows=%" PRIu64,
@@ -643,12 +642,6 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 	return write_records(r, node_job, NULL, NULL);
 }
 
-static void
-free_root_ev(void *arg)
-{
-	arena_free(arg);
-}
-
 static struct restore *
 new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
     const struct st_restore_input *in)
@@ -679,11 +672,11 @@ new_restore(struct world *w, struct arena *a, const struct st_conf *conf,
 
 		b->restore = r;
 		b->arena = arena_new(NULL, "restore batch");
-		arena_cleanup(a, free_root_ev, b->arena);
+		arena_cleanup(a, arena_free_ev, b->arena);
 		buf_init(&b->rows, b->arena);
 	}
 	r->scratch = arena_new(NULL, "records");
-	arena_cleanup(a, free_root_ev, r->scratch);
+	arena_cleanup(a, arena_free_ev, r->scratch);
 	return r;
 }
 

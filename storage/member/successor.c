@@ -222,8 +222,7 @@ record(struct st_node *n, struct arena *a)
 		return true;
 	if (!change_files(n, record_job, buf_view(&b)))
 		return false;
-	s->recorded.len = 0;
-	buf_str(&s->recorded, buf_view(&b));
+	buf_set(&s->recorded, buf_view(&b));
 	return true;
 }
 

@@ -35,17 +35,13 @@ earlier(int64_t x, int64_t y)
 static bool
 shares_clocks(const struct st_node *n)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	return c && c->level >= CL_FEATURE_TIME_SYNC;
+	return cl_has_level(n->catalog.snap, CL_FEATURE_TIME_SYNC);
 }
 
 static bool
 shares_steps(const struct st_node *n)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	return c && c->level >= CL_FEATURE_INHERITED_STEPS;
+	return cl_has_level(n->catalog.snap, CL_FEATURE_INHERITED_STEPS);
 }
 
 static int64_t

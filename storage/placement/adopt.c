@@ -50,12 +50,6 @@ struct adopting {
 	bool failed; /* the transfer is to be cancelled */
 };
 
-static bool
-is_leading(const struct st_group *g)
-{
-	return g && g->state == ST_GROUP_LEADING;
-}
-
 /* False when the time is up. */
 static bool
 pause_until(struct st_node *n, uint64_t us, uint64_t until_us)
@@ -129,7 +123,7 @@ is_frozen(const struct adopting *x, const struct st_group *g)
 static void
 freeze_shards(struct adopting *x, struct st_group *g)
 {
-	if (is_leading(g) && all_keep_up(g) &&
+	if (st_group_is_leading(g) && all_keep_up(g) &&
 	    !st_drain_and_freeze(g, x->m->number))
 		(void)pause_until(x->node, REST_US, x->deadline_us);
 }
@@ -148,7 +142,7 @@ freeze(struct adopting *x)
 	for (uint32_t i = 0; i < x->m->n_slots; i++) {
 		struct st_group *g = x->groups[i];
 
-		if (!is_leading(g) || !is_frozen(x, g))
+		if (!st_group_is_leading(g) || !is_frozen(x, g))
 			continue;
 		/* Witnesses need the commit index too. */
 		st_replicate_wake(g);
@@ -169,7 +163,7 @@ is_taken(const struct adopting *x, const struct st_group *g)
 static bool
 may_take(const struct adopting *x, const struct st_group *g)
 {
-	return is_leading(g) &&
+	return st_group_is_leading(g) &&
 	       st_adopted_number(g, g->raft->last) < x->m->number;
 }
 
@@ -316,7 +310,7 @@ append(const struct adopting *x, struct st_group *g)
 static bool
 has_straggler(const struct st_group *g, uint64_t index)
 {
-	for (uint32_t i = 0; is_leading(g) && i < g->n_peers; i++)
+	for (uint32_t i = 0; st_group_is_leading(g) && i < g->n_peers; i++)
 		if (g->peers[i].raft->match < index &&
 		    (!g->peers[i].raft->learner || g->peers[i].witness) &&
 		    st_link_alive(g->node, g->peers[i].member))
@@ -341,7 +335,8 @@ await_replicas(
 {
 	do
 		st_replicate_wake(g);
-	while (is_leading(g) && (!is_taken(x, g) || has_straggler(g, index)) &&
+	while (st_group_is_leading(g) &&
+	       (!is_taken(x, g) || has_straggler(g, index)) &&
 	       pause_until(x->node, LOOK_US, until_us));
 }
 
@@ -391,7 +386,8 @@ are_ready(const struct adopting *x)
 	    x, NEW_N(x->arena, struct holders, x->m->n_slots + 1));
 
 	for (uint32_t i = 0; i < x->m->n_slots; i++)
-		ready &= !is_leading(x->groups[i]) || all_keep_up(x->groups[i]);
+		ready &= !st_group_is_leading(x->groups[i]) ||
+			 all_keep_up(x->groups[i]);
 	if (!ready)
 		(void)pause_until(x->node, POLL_US, x->deadline_us);
 	return ready;
@@ -431,9 +427,9 @@ lead_step(struct adopting *x, uint64_t catalog, struct cl_progress *out)
 		if (x->failed)
 			out->slots[i].state = CL_SLOT_FAILED;
 		else if (is_done(x, x->groups[i]) ||
-			 (ready && is_leading(x->groups[i])))
+			 (ready && st_group_is_leading(x->groups[i])))
 			out->slots[i].state = CL_SLOT_DONE;
-		else if (is_leading(x->groups[i]))
+		else if (st_group_is_leading(x->groups[i]))
 			out->slots[i].state = CL_SLOT_UNDER_WAY;
 	}
 }
@@ -466,16 +462,6 @@ st_adopt_serve(struct st_node *n, struct arena *a, const void *msg,
 /* ---- at the catalog leader ---- */
 
 static bool
-nodes_are_up(struct st_node *n, const struct cl_slot_map *group)
-{
-	for (unsigned i = 0; i < group->n; i++)
-		if (group->members[i] != n->id.member &&
-		    !st_link_alive(n, group->members[i]))
-			return false;
-	return true;
-}
-
-static bool
 is_wanted(const struct st_rounds *r)
 {
 	const struct cl_catalog *c = r->node->catalog.snap;
@@ -484,7 +470,7 @@ is_wanted(const struct st_rounds *r)
 	if (!p || !cl_transfer_in_progress(p))
 		return p != NULL;
 	return cl_transfer_is_valid(c, p) &&
-	       nodes_are_up(r->node, &p->slots[cl_transfer_source(p)]);
+	       st_link_all_alive(r->node, &p->slots[cl_transfer_source(p)]);
 }
 
 static const struct cl_progress *
@@ -608,7 +594,7 @@ static bool
 all_are_up(struct st_node *n, const struct cl_placement *p)
 {
 	for (uint32_t i = 0; i < p->n_slots; i++)
-		if (!nodes_are_up(n, &p->slots[i]))
+		if (!st_link_all_alive(n, &p->slots[i]))
 			return false;
 	return true;
 }

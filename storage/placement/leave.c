@@ -69,12 +69,6 @@ open_groups(struct leaving *x, uint64_t catalog, uint64_t deadline_us)
 			    x->node, gids[i].placement, gids[i].slot);
 }
 
-static bool
-is_leading(const struct st_group *g)
-{
-	return g && g->state == ST_GROUP_LEADING;
-}
-
 /* By the newest entry, or by the applied ones: has each of them come so far? */
 static bool
 has_come_to(const struct leaving *x, const struct st_group *g,
@@ -119,7 +113,8 @@ close_tables(struct leaving *x)
 			const struct st_entry e =
 			    st_entry_close(x->ids[k].table);
 
-			if (is_leading(x->groups[i]) && still_leaves(x) &&
+			if (st_group_is_leading(x->groups[i]) &&
+			    still_leaves(x) &&
 			    st_group_table(x->groups[i], e.table) ==
 				ST_TABLE_OWNED)
 				all[n++] = st_propose_begin(x->groups[i], &e);
@@ -150,14 +145,14 @@ wait_clear(struct leaving *x, bool *clear)
 	bool all = false;
 
 	for (uint32_t i = 0; i < x->m->n_slots; i++)
-		if (is_leading(x->groups[i]))
+		if (st_group_is_leading(x->groups[i]))
 			fence[i] = x->groups[i]->raft->applied;
 	while (!all) {
 		all = true;
 		for (uint32_t i = 0; i < x->m->n_slots; i++) {
-			clear[i] = is_leading(x->groups[i]) &&
+			clear[i] = st_group_is_leading(x->groups[i]) &&
 				   is_clear(x->groups[i], fence[i]);
-			all &= clear[i] || !is_leading(x->groups[i]);
+			all &= clear[i] || !st_group_is_leading(x->groups[i]);
 		}
 		if (!all && (world_mono_us(w) >= until ||
 				fiber_sleep(w, world_mono_us(w) + LOOK_US) ==
@@ -179,7 +174,7 @@ let_go(struct leaving *x, const bool *clear, uint32_t goes_to)
 	for (uint32_t i = 0; i < x->m->n_slots; i++) {
 		struct st_group *g = x->groups[i];
 
-		if (clear[i] && is_leading(g) && still_leaves(x) &&
+		if (clear[i] && st_group_is_leading(g) && still_leaves(x) &&
 		    has_come_to(x, g, ST_TABLE_CLOSED, true) &&
 		    !has_come_to(x, g, ST_TABLE_LEFT, false))
 			all[i] = st_propose_begin(g, &e);
@@ -247,7 +242,7 @@ tell_left(struct leaving *x, struct cl_progress *out)
 {
 	for (uint32_t i = 0; i < x->m->n_slots; i++) {
 		out->slots[i].leader = x->who[i].leader;
-		if (!is_leading(x->groups[i]))
+		if (!st_group_is_leading(x->groups[i]))
 			continue;
 		out->slots[i].state = CL_SLOT_UNDER_WAY;
 		if (!has_come_to(x, x->groups[i], ST_TABLE_LEFT, true))

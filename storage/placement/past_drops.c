@@ -67,13 +67,11 @@ list_change(void *arg, uint16_t slot, struct str pk, cl_stamp stamp)
 	struct cl_past_drops *out = &l->out;
 	struct cl_past_drop d = {.stamp = stamp};
 	enum cl_kind kind;
-	struct buf key;
+	struct str key;
 
 	arena_reset(l->objects);
-	buf_init(&key, l->objects);
-	cl_key_prefix(&key, CL_TABLE_OBJECTS, slot);
-	buf_str(&key, pk);
-	if (!cl_object_key_read(buf_view(&key), &kind, &d.table) ||
+	key = st_key_of(l->objects, CL_TABLE_OBJECTS, slot, pk);
+	if (!cl_object_key_read(key, &kind, &d.table) ||
 	    (kind != CL_TABLE && kind != CL_INDEX && kind != CL_SEQUENCE) ||
 	    had_rows(l, kind, stamp, &d) || !had_rows(l, kind, stamp - 1, &d))
 		return true;

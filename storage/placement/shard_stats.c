@@ -202,14 +202,11 @@ static struct str
 bound_in_gap(struct kv *kv, struct arena *a, const struct item *it)
 {
 	struct kv_cur *c = kv_open(kv, KV_ROWS);
-	struct str key, value, bound = STR_NONE;
-	struct buf from;
+	struct str key, value, from, bound = STR_NONE;
 
-	buf_init(&from, a);
-	cl_key_prefix(&from, it->table, CL_SLOT_ORDERED);
-	buf_str(&from, it->gap.end);
-	if (kv_seek(c, buf_view(&from), &key, &value) &&
-	    cl_key_is_under(key, buf_view(&from)) && !cl_key_is_chunk(key))
+	from = st_key_of(a, it->table, CL_SLOT_ORDERED, it->gap.end);
+	if (kv_seek(c, from, &key, &value) && cl_key_is_under(key, from) &&
+	    !cl_key_is_chunk(key))
 		bound = arena_str(a, cl_shard_bound(it->gap.start,
 					 str_skip(key, CL_KEY_PREFIX)));
 	kv_close(c);

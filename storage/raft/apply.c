@@ -404,13 +404,8 @@ apply_job(struct kv *kv, void *arg)
 static struct st_meta_op *
 add_op(struct job *j)
 {
-	if (j->n_ops == j->cap_ops) {
-		uint32_t cap = j->cap_ops ? j->cap_ops * 2 : 8;
-
-		j->ops = arena_grow(j->arena, j->ops,
-		    j->cap_ops * sizeof *j->ops, cap * sizeof *j->ops);
-		j->cap_ops = cap;
-	}
+	j->ops =
+	    arena_more(j->arena, j->ops, j->n_ops, &j->cap_ops, sizeof *j->ops);
 	j->ops[j->n_ops] = (struct st_meta_op){.del = false};
 	return &j->ops[j->n_ops++];
 }
@@ -536,13 +531,8 @@ st_logged_catalog(struct st_node *n)
 static void
 add_step(struct job *j, const struct st_entry *e, struct str record)
 {
-	if (j->n_steps == j->cap_steps) {
-		uint32_t cap = j->cap_steps ? j->cap_steps * 2 : 8;
-
-		j->steps = arena_grow(j->arena, j->steps,
-		    j->cap_steps * sizeof *j->steps, cap * sizeof *j->steps);
-		j->cap_steps = cap;
-	}
+	j->steps = arena_more(
+	    j->arena, j->steps, j->n_steps, &j->cap_steps, sizeof *j->steps);
 	j->steps[j->n_steps++] = (struct step){e, record};
 }
 

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/feature.h"
 #include "storage/runtime/clock.h"
 #include "storage/runtime/peer.h"
@@ -60,15 +61,9 @@ struct st_delay {
 /* ---- statistics ---- */
 
 static uint64_t
-at_least(uint64_t value, uint64_t floor)
-{
-	return value > floor ? value : floor;
-}
-
-static uint64_t
 beyond(uint64_t value, uint64_t base)
 {
-	return at_least(value, base) - base;
+	return u64_max(value, base) - base;
 }
 
 /* Of an even number of values, the lower middle one. */
@@ -83,7 +78,7 @@ median_of(const uint64_t *values, unsigned n)
 		for (unsigned k = 0; k < n; k++)
 			as_high += values[k] >= values[i];
 		if (as_high * 2 > n)
-			median = at_least(median, values[i]);
+			median = u64_max(median, values[i]);
 	}
 	return median;
 }
@@ -203,7 +198,7 @@ network_us(const struct st_node *n)
 		us[count++] =
 		    s->lost >= PROBES_LOST_MAX
 			? ST_DELAY_ENDLESS_US
-			: at_least(series_us(&s->beats), series_us(&s->probes));
+			: u64_max(series_us(&s->beats), series_us(&s->probes));
 	}
 	return median_of(us, count);
 }
@@ -294,7 +289,7 @@ probe_node_fiber(void *arg)
 		/* The probe's own page is always in the cache. */
 		if (!mutate("local_delay_unnoticed"))
 			series_add(&n->delay->local, world_mono_us(n->world),
-			    at_least(us, n->engine->page_read_us));
+			    u64_max(us, n->engine->page_read_us));
 	}
 	st_background_end(n);
 }
@@ -331,7 +326,7 @@ st_delay_us(const struct st_node *n)
 {
 	if (!n->delay || n->witness)
 		return 0;
-	return at_least(network_us(n), series_us(&n->delay->local) + 1);
+	return u64_max(network_us(n), series_us(&n->delay->local) + 1);
 }
 
 const char *

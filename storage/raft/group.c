@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/object_ids.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/config.h"
@@ -72,6 +73,12 @@ bool
 st_group_is_leader(const struct st_group *g)
 {
 	return g->state >= ST_GROUP_ELECTED;
+}
+
+bool
+st_group_is_leading(const struct st_group *g)
+{
+	return g && g->state == ST_GROUP_LEADING;
 }
 
 bool
@@ -665,17 +672,8 @@ st_group_complete(const struct st_group *g)
 static uint32_t
 schema_position(const struct st_group *g, uint32_t table)
 {
-	uint32_t lo = 0, hi = g->n_schemas;
-
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (g->schemas[mid].table < table)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	return order_rank(
+	    &table, g->schemas, g->n_schemas, sizeof *g->schemas, order_u32);
 }
 
 void
@@ -690,15 +688,8 @@ st_group_set_schema(struct st_group *g, uint32_t table, uint32_t version)
 		g->schemas[at].version = version;
 		return;
 	}
-	if (g->n_schemas == g->cap_schemas) {
-		uint32_t cap = g->cap_schemas ? g->cap_schemas * 2 : 8;
-		struct arena *a = g->state_arena ? g->state_arena : g->arena;
-
-		g->schemas = arena_grow(a, g->schemas,
-		    g->cap_schemas * sizeof *g->schemas,
-		    cap * sizeof *g->schemas);
-		g->cap_schemas = cap;
-	}
+	g->schemas = arena_more(g->state_arena ? g->state_arena : g->arena,
+	    g->schemas, g->n_schemas, &g->cap_schemas, sizeof *g->schemas);
 	memmove(g->schemas + at + 1, g->schemas + at,
 	    (g->n_schemas++ - at) * sizeof *g->schemas);
 	g->schemas[at] = (struct st_schema){table, version};

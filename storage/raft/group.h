@@ -274,6 +274,8 @@ uint64_t st_group_changes(const struct st_group *g, uint32_t table);
 bool st_group_loaded(const struct st_group *g);
 /* This member leads it, be it not serving yet. */
 bool st_group_is_leader(const struct st_group *g);
+/* It leads and serves. False for NULL. */
+bool st_group_is_leading(const struct st_group *g);
 /* After a wait: still leading in that ballot? */
 bool st_group_leads(const struct st_group *g, const struct raft_term *b);
 /* Rank in the order of members; n_members when it is none. */

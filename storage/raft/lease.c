@@ -37,14 +37,8 @@ st_lease_lost(struct st_group *g, const struct raft_term *was,
 		if (st_gid_eq(l->lost[i].gid, g->gid))
 			x = &l->lost[i];
 	if (!x) {
-		if (l->n_lost == l->cap_lost) {
-			uint32_t cap = l->cap_lost ? l->cap_lost * 2 : 8;
-
-			l->lost = arena_grow(g->node->arena, l->lost,
-			    l->cap_lost * sizeof *l->lost,
-			    cap * sizeof *l->lost);
-			l->cap_lost = cap;
-		}
+		l->lost = arena_more(g->node->arena, l->lost, l->n_lost,
+		    &l->cap_lost, sizeof *l->lost);
 		x = &l->lost[l->n_lost++];
 	}
 	*x = (struct st_lost){g->gid, *now, ++l->lost_number};

@@ -424,9 +424,7 @@ flushed(struct st_log_item *item)
 static bool
 may_write_runs(const struct st_node *n)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	return c && c->level >= CL_FEATURE_COMPACT_LOG;
+	return cl_has_level(n->catalog.snap, CL_FEATURE_COMPACT_LOG);
 }
 
 static void

@@ -19,9 +19,7 @@
 bool
 st_riders_allowed(const struct st_node *n)
 {
-	const struct cl_cluster *c = cl_catalog_cluster(n->catalog.snap);
-
-	return c && c->level >= CL_FEATURE_RIDERS;
+	return cl_has_level(n->catalog.snap, CL_FEATURE_RIDERS);
 }
 
 size_t

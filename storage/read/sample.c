@@ -112,8 +112,7 @@ walk_range(struct sampling *x, struct kv_cur *c, const struct range *r)
 		if (x->work >= JOB_WORK || x->sample->bytes >= PAGE_BYTES)
 			return false;
 		visit(x, k, v, 1);
-		x->last.len = 0;
-		buf_str(&x->last, k);
+		buf_set(&x->last, k);
 	}
 	return true;
 }

@@ -241,8 +241,7 @@ take_by_cursor(struct walk *w, struct str end)
 	uint32_t range = cl_ranges_at(
 	    s->among, s->n_among, str_skip(w->cache.at, CL_CODE_HEAD.len));
 	struct kv_cur *c = kv_open(st_view_below(w->cache.kv), KV_INDEX);
-	struct str k, v;
-	struct buf from;
+	struct str from, k, v;
 
 	if (str_cmp(w->cache.end, end) < 0)
 		end = w->cache.end;
@@ -250,11 +249,10 @@ take_by_cursor(struct walk *w, struct str end)
 		k = st_segment_walk_key(&w->cache, s->among[range].end);
 		end = str_cmp(k, end) < 0 ? k : end;
 	}
-	buf_init(&from, w->cache.slice->arena);
-	cl_key_prefix(&from, w->cache.id, st_scan_walk_slot(s, s->at.slot));
-	buf_str(&from, w->cache.at);
-	for (bool more = kv_seek(c, buf_view(&from), &k, &v);
-	     more && st_scan_same_walk(s, k, buf_view(&from)) &&
+	from = st_key_of(w->cache.slice->arena, w->cache.id,
+	    st_scan_walk_slot(s, s->at.slot), w->cache.at);
+	for (bool more = kv_seek(c, from, &k, &v);
+	     more && st_scan_same_walk(s, k, from) &&
 	     str_cmp(str_skip(k, CL_KEY_PREFIX), end) < 0;
 	     more = !w->ended && kv_next(c, &k, &v)) {
 		offer(w, k, v);

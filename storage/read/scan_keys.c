@@ -6,6 +6,7 @@
  * One engine transaction walks all of the ranges and lists the lowest keys that
  * are left. Where that costs too much, the slot's rows are read instead, and
  * asked for their places. */
+#include "base/order.h"
 #include "cluster/key.h"
 #include "cluster/scan_hints.h"
 #include "storage/read/scan_int.h"
@@ -81,17 +82,10 @@ gather(struct st_scan *s, struct st_scan_range *r, struct lowest *l)
 			skip_value(s, r, l, use > 0);
 			continue;
 		}
-		l->value.len = 0;
-		buf_str(&l->value, use ? value : STR_NONE);
+		buf_set(&l->value, use ? value : STR_NONE);
 		st_scan_range_next(s, r);
 	}
 	return true;
-}
-
-static uint64_t
-at_most(uint64_t n, uint64_t max)
-{
-	return n < max ? n : max;
 }
 
 static bool
@@ -99,7 +93,7 @@ list_lowest(struct kv *kv, struct st_scan_slice *sl)
 {
 	struct st_scan *s = sl->scan;
 	struct st_scan_range r = {.slot = s->at.slot};
-	struct lowest l = {.steps_max = at_most(
+	struct lowest l = {.steps_max = u64_min(
 			       st_scan_slot_rows(sl, kv, r.slot) /
 				   (s->ranged ? CL_LISTED_SHARE : ROWS_A_STEP),
 			       CL_LISTED_MAX)};

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/chunk.h"
 #include "expr/inverted/opclass.h"
 #include "expr/inverted/region.h"
@@ -36,13 +37,9 @@ static struct str
 key_prefix(struct st_postings *p, struct str head)
 {
 	const struct st_scan *s = p->slice->scan;
-	struct buf b;
 
-	buf_init(&b, p->slice->arena);
-	cl_key_prefix(
-	    &b, s->terms->index->id, st_scan_walk_slot(s, s->at.slot));
-	buf_str(&b, head);
-	return buf_view(&b);
+	return st_key_of(p->slice->arena, s->terms->index->id,
+	    st_scan_walk_slot(s, s->at.slot), head);
 }
 
 static inline bool
@@ -71,13 +68,6 @@ list_add(
 	c->list[c->n++] = (struct st_posting){arena_str(a, pk), slot};
 }
 
-static int
-by_pk(const void *x, const void *y)
-{
-	return str_cmp(((const struct st_posting *)x)->pk,
-	    ((const struct st_posting *)y)->pk);
-}
-
 static void
 list_end(struct st_postings *p, struct st_cursor *c)
 {
@@ -85,7 +75,7 @@ list_end(struct st_postings *p, struct st_cursor *c)
 		p->overflowed = true;
 		c->op = EX_TERM_ANY;
 	} else if (c->n > 1) {
-		qsort(c->list, c->n, sizeof *c->list, by_pk);
+		qsort(c->list, c->n, sizeof *c->list, order_str);
 	}
 }
 
@@ -371,8 +361,7 @@ current_pk(const struct st_postings *p)
 static void
 set_from(struct st_postings *p, struct str pk)
 {
-	p->from.len = 0;
-	buf_str(&p->from, pk);
+	buf_set(&p->from, pk);
 }
 
 /* Ends the row at p->key, which lies outside the scan's ranges. */

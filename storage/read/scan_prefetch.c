@@ -55,18 +55,15 @@ static bool
 prefetch_row(struct st_scan *s, const struct st_scan_range *r)
 {
 	uint16_t slot = cl_key_slot_of(r->key);
-	struct buf key;
-	struct str pk;
+	struct str key, pk;
 
 	if (!st_scan_asks_for(s, slot) ||
 	    !st_index_entry_pk(s->index, r->key, r->value, &pk) ||
 	    !st_scan_owns(s, pk) ||
 	    !st_scan_entry_needs_row(s, r->key, r->value))
 		return false;
-	buf_init(&key, s->row);
-	cl_key_prefix(&key, s->m->table, slot);
-	buf_str(&key, pk);
-	kv_prefetch(r->below, KV_ROWS, buf_view(&key));
+	key = st_key_of(s->row, s->m->table, slot, pk);
+	kv_prefetch(r->below, KV_ROWS, key);
 	return true;
 }
 

@@ -378,7 +378,7 @@ take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 	uint32_t index;
 	uint16_t slot;
 	struct str rest, row;
-	struct buf b;
+	struct str row_key;
 	size_t columns;
 
 	if (!st_scan_columns(s, key, value, &columns) ||
@@ -393,11 +393,9 @@ take_entry(struct st_scan *s, struct kv *kv, struct str key, struct str value)
 		if (use != ST_ENTRY_FETCH)
 			return;
 	}
-	buf_init(&b, s->row);
-	cl_key_prefix(&b, s->m->table, slot);
-	buf_str(&b, str_skip(rest, columns));
-	rest = str_skip(buf_view(&b), CL_KEY_PREFIX);
-	if (!kv_get(kv, KV_ROWS, buf_view(&b), &row)) {
+	row_key = st_key_of(s->row, s->m->table, slot, str_skip(rest, columns));
+	rest = str_skip(row_key, CL_KEY_PREFIX);
+	if (!kv_get(kv, KV_ROWS, row_key, &row)) {
 		s->astray += !kv_failed(kv) && !s->differs;
 		return;
 	}

@@ -213,12 +213,7 @@ struct ends {
 static struct str
 key_at(const struct st_scan *s, struct str pk)
 {
-	struct buf b;
-
-	buf_init(&b, s->row);
-	cl_key_prefix(&b, s->m->table, st_scan_walk_slot(s, 0));
-	buf_str(&b, pk);
-	return buf_view(&b);
+	return st_key_of(s->row, s->m->table, st_scan_walk_slot(s, 0), pk);
 }
 
 static void

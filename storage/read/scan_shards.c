@@ -116,16 +116,14 @@ st_scan_seek_owned(
 	while (s->n_owned && cl_key_split(*key, &table, &slot, &pk) &&
 	       table == s->m->table) {
 		uint32_t i = cl_ranges_at(s->owned, s->n_owned, pk);
-		struct buf to;
+		struct str to;
 
 		if (i == s->n_owned)
 			return false;
 		if (str_cmp(s->owned[i].start, pk) <= 0)
 			break;
-		buf_init(&to, s->row);
-		cl_key_prefix(&to, table, slot);
-		buf_str(&to, s->owned[i].start);
-		if (!kv_seek(c, buf_view(&to), key, value))
+		to = st_key_of(s->row, table, slot, s->owned[i].start);
+		if (!kv_seek(c, to, key, value))
 			return false;
 	}
 	return true;

@@ -41,8 +41,7 @@ has_distribution_columns(const struct st_scan *s, uint32_t n)
 static void
 remember(struct st_skipper *k, struct str key)
 {
-	k->last.len = 0;
-	buf_str(&k->last, key);
+	buf_set(&k->last, key);
 }
 
 static void

@@ -184,8 +184,7 @@ sample_ranges(struct st_scan *s, const struct cl_table *t, uint32_t *n)
 		if (!str_eq(r.end, cl_key_after(a, r.start)) ||
 		    !ex_series_split(a, t, r.start, &k))
 			return NULL;
-		window.len = 0;
-		buf_str(&window, k.series);
+		buf_set(&window, k.series);
 		ex_series_put_time(
 		    &window, t, ex_series_window(t, k.time).first);
 		if (!*n || !str_eq(out[*n - 2].start, buf_view(&window))) {

@@ -155,8 +155,7 @@ step_back(struct st_scan *s, struct kv *kv, struct str key, struct str *value)
 
 	arena_reset(s->row);
 	found = st_history_previous(kv, s->row, key, value);
-	kept->len = 0;
-	buf_str(kept, *value);
+	buf_set(kept, *value);
 	*value = buf_view(kept);
 	return found;
 }
@@ -206,12 +205,9 @@ static struct str
 key_of(struct st_scan_slice *sl, struct str pk)
 {
 	const struct st_scan *s = sl->scan;
-	struct buf b;
 
-	buf_init(&b, sl->arena);
-	cl_key_prefix(&b, s->m->table, st_scan_walk_slot(s, s->at.slot));
-	buf_str(&b, pk);
-	return buf_view(&b);
+	return st_key_of(
+	    sl->arena, s->m->table, st_scan_walk_slot(s, s->at.slot), pk);
 }
 
 /* Reads every row and tombstone. Returns true when the walk is done. */

@@ -28,13 +28,8 @@ file_of(const struct st_scan *s, struct kv *kv)
 static struct str
 range_key(struct st_scan *s, uint32_t slot, struct str rest)
 {
-	struct buf b;
-
-	buf_init(&b, s->row);
-	cl_key_prefix(&b, s->index ? s->index->id : s->m->table,
-	    st_scan_walk_slot(s, slot));
-	buf_str(&b, rest);
-	return buf_view(&b);
+	return st_key_of(s->row, s->index ? s->index->id : s->m->table,
+	    st_scan_walk_slot(s, slot), rest);
 }
 
 /* Is the index filled in here, in that slot, as of this transaction? An answer

@@ -161,8 +161,7 @@ loose_settle(struct cursor *c, bool more, struct str k, struct str v)
 			l->there = true;
 			l->time = key.time;
 			l->stamp = head.stamp;
-			l->value.len = 0;
-			buf_str(&l->value, v);
+			buf_set(&l->value, v);
 			return;
 		}
 		more = raw_step(c, &k, &v);
@@ -487,8 +486,7 @@ seek_key(struct cursor *c, bool reverse, struct str key, struct str *k,
 {
 	ASSERT(!c->series.len || c->reverse == reverse);
 	c->reverse = reverse;
-	c->target.len = 0;
-	buf_str(&c->target, key);
+	buf_set(&c->target, key);
 	return seek_target(c, false, k, v);
 }
 

@@ -241,8 +241,7 @@ st_rc_merge_report(const struct st_rc_merge *m, struct buf *out)
 static void
 keep(struct st_rc_merge *m, struct str value)
 {
-	m->value.len = 0;
-	buf_str(&m->value, value);
+	buf_set(&m->value, value);
 }
 
 /* Which survivor's row counts among those with one stamp. */

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "storage/recover/state.h"
 #include "storage/rows/slice.h"
 #include "storage/state/part.h"
@@ -46,19 +47,11 @@ txn_of(struct settling *s, const struct st_txn *id, bool add)
 	return t;
 }
 
-static uint32_t
-table_of(const struct cl_write *w)
-{
-	struct cur c = cur_of(w->key);
-
-	return cur_be32(&c);
-}
-
 static void
 note_tables(struct st_recovery *r, struct txn *t, const struct st_entry *e)
 {
 	for (uint32_t i = 0; i < e->n_writes; i++) {
-		uint32_t table = table_of(&e->writes[i]);
+		uint32_t table = st_key_table(e->writes[i].key);
 
 		if (!t->tables)
 			t->tables = map_new(r->arena);
@@ -418,14 +411,6 @@ placements_of(struct st_recovery *r, const struct txn *t)
 	return ids;
 }
 
-static int
-doubt_cmp(const void *a, const void *b)
-{
-	const struct st_rc_doubt *x = a, *y = b;
-
-	return (x->stamp > y->stamp) - (x->stamp < y->stamp);
-}
-
 static void
 add_doubt(struct st_recovery *r, const struct txn *t, const char *fate)
 {
@@ -495,6 +480,6 @@ st_rc_outcomes_settle(struct st_recovery *r)
 	for (size_t at = 0; map_next(s.txns, &at, NULL, &t);)
 		settle(r, t);
 	if (r->n_doubts)
-		qsort(r->doubts, r->n_doubts, sizeof *r->doubts, doubt_cmp);
+		qsort(r->doubts, r->n_doubts, sizeof *r->doubts, order_u64);
 	return NULL;
 }

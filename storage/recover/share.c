@@ -5,17 +5,6 @@
 #include "storage/recover/state.h"
 #include "storage/rows/slice.h"
 
-static struct str
-row_key(struct arena *a, uint32_t table, struct str pk)
-{
-	struct buf key;
-
-	buf_init(&key, a);
-	cl_key_prefix(&key, table, CL_SLOT_ORDERED);
-	buf_str(&key, pk);
-	return buf_view(&key);
-}
-
 /* A piece starts at a shard's bound, so the layout adds no bounds. */
 struct cl_piece *
 st_rc_pieces(const struct st_recovery *r, uint32_t *n)
@@ -35,8 +24,8 @@ st_rc_pieces(const struct st_recovery *r, uint32_t *n)
 				list = arena_more(
 				    r->arena, list, *n, &cap, sizeof *list);
 				list[(*n)++] = (struct cl_piece){.table = table,
-				    .first = row_key(
-					r->arena, table, m->list[i].start)};
+				    .first = st_key_of(r->arena, table,
+					CL_SLOT_ORDERED, m->list[i].start)};
 			}
 			list[*n - 1].rows += (uint64_t)size.rows;
 			list[*n - 1].bytes += (uint64_t)size.bytes;
@@ -60,16 +49,6 @@ add_range(struct share *s, struct st_rc_range range)
 	s->ranges =
 	    arena_more(s->arena, s->ranges, s->n, &s->cap, sizeof range);
 	s->ranges[s->n++] = range;
-}
-
-static struct str
-table_start(struct arena *a, uint32_t table)
-{
-	struct buf key;
-
-	buf_init(&key, a);
-	buf_be32(&key, table);
-	return buf_view(&key);
 }
 
 static const struct st_rc_range *
@@ -99,8 +78,8 @@ add_hashed(struct share *s, uint32_t table, const struct cl_placement *p)
 {
 	struct st_rc_range range = *slots_of(s, p);
 
-	range.from = table_start(s->arena, table);
-	range.to = table_start(s->arena, table + 1);
+	range.from = st_key_table_start(s->arena, table);
+	range.to = st_key_table_start(s->arena, table + 1);
 	if (range.n_slots)
 		add_range(s, range);
 }
@@ -121,10 +100,11 @@ add_ordered(
 		}
 		keys = st_stored_range(s->arena, cl_shard_keys(m, i), chunks);
 		if (!continues)
-			add_range(s,
-			    (struct st_rc_range){
-				.from = row_key(s->arena, table, keys.start)});
-		s->ranges[s->n - 1].to = row_key(s->arena, table, keys.end);
+			add_range(s, (struct st_rc_range){
+					 .from = st_key_of(s->arena, table,
+					     CL_SLOT_ORDERED, keys.start)});
+		s->ranges[s->n - 1].to =
+		    st_key_of(s->arena, table, CL_SLOT_ORDERED, keys.end);
 		continues = true;
 	}
 }

@@ -50,7 +50,7 @@ struct st_rc_loss {
 
 /* A transaction that may be missing or partial. */
 struct st_rc_doubt {
-	cl_stamp stamp;
+	cl_stamp stamp; /* first, as the sort key */
 	const char *fate;
 	/* Ids, as keys. Only logs and prepared writes name tables, so `tables`
 	 * may be incomplete or NULL. */

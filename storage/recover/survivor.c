@@ -183,10 +183,8 @@ next_page(struct st_rc_reader *r)
 	    .n_slots = r->range.n_slots};
 	struct arena *a = arena_new(r->arena, "page");
 
-	if (r->key.len) {
-		r->from.len = 0;
-		buf_str(&r->from, cl_key_after(a, r->key));
-	}
+	if (r->key.len)
+		buf_set(&r->from, cl_key_after(a, r->key));
 	m.from = buf_view(&r->from);
 	r->page.len = 0;
 	TRY(s->engine ? read_page(s->client, s->engine, &m, &r->page, &r->more)

@@ -172,8 +172,7 @@ publish(struct st_rc_team *t, struct str summary)
 {
 	struct buf *b = &t->summaries[t->rounds % KEPT];
 
-	b->len = 0;
-	buf_str(b, summary);
+	buf_set(b, summary);
 	cond_broadcast(&t->published);
 	return t->rounds++;
 }

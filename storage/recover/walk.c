@@ -242,8 +242,7 @@ run_jobs(struct pass *p, void (*job)(struct kv *kv, void *arg))
 {
 	do {
 		TRY(run_job(p, job));
-		p->from.len = 0;
-		buf_str(&p->from, cl_key_after(p->arena, p->last));
+		buf_set(&p->from, cl_key_after(p->arena, p->last));
 	} while (p->last.len);
 	return NULL;
 }
@@ -394,8 +393,7 @@ run_steps(struct pass *p)
 	while (sends && ++p->step < ST_RC_STEPS && w->steps[p->step])
 		TRY(run_later_step(p));
 	TRY(gather(w));
-	p->from.len = 0;
-	buf_str(&p->from, OUTBOX);
+	buf_set(&p->from, OUTBOX);
 	return sends ? run_jobs(p, clear_job) : NULL;
 }
 

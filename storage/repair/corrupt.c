@@ -35,8 +35,7 @@ set_bad_key(struct st_group *g, struct str key)
 
 	if (!b->arena)
 		buf_init(b, g->node->arena);
-	b->len = 0;
-	buf_str(b, key);
+	buf_set(b, key);
 }
 
 /* ---- the record ---- */

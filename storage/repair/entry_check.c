@@ -199,7 +199,7 @@ check_entry(struct slice *s, struct str key, struct str value)
 	struct st_check *x = s->check;
 	struct str pk = STR_NONE;
 	bool formed = st_index_entry_pk(s->def, key, value, &pk);
-	struct buf row_key;
+	struct str row_key;
 	int group;
 
 	if (!s->def->inverted && st_entry_is_filler(value))
@@ -213,10 +213,8 @@ check_entry(struct slice *s, struct str key, struct str value)
 	if (!x->shards && s->def->inverted &&
 	    st_terms_is_kind(key, ST_TERMS_SUMS))
 		return;
-	buf_init(&row_key, s->indexes.row);
-	cl_key_prefix(&row_key, x->table, cl_key_slot_of(key));
-	buf_str(&row_key, pk);
-	group = st_check_group(x, buf_view(&row_key));
+	row_key = st_key_of(s->indexes.row, x->table, cl_key_slot_of(key), pk);
+	group = st_check_group(x, row_key);
 	if (!formed && x->shards)
 		memcpy(x->wrong, x->wanted, x->placement->n_slots);
 	if (group < 0)
@@ -228,7 +226,7 @@ check_entry(struct slice *s, struct str key, struct str value)
 	else if (s->at.pass == PASS_COUNT)
 		count_entry(s, key, value, pk);
 	else if (!s->def->inverted || *bin_of(s, pk))
-		x->wrong[group] |= !has_its_row(s, key, buf_view(&row_key));
+		x->wrong[group] |= !has_its_row(s, key, row_key);
 }
 
 /* Returns whether the pass has ended. */

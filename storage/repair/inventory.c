@@ -57,7 +57,6 @@ countable_end(const struct st_inventory *x)
 	struct cl_key_range own;
 	struct cl_extent e;
 	struct str from;
-	struct buf end;
 
 	if (x->after.len == sizeof table)
 		return st_key_table_start(x->arena, table + 1);
@@ -69,10 +68,8 @@ countable_end(const struct st_inventory *x)
 		return STR_NONE;
 	if (str_cmp(own.start, from) > 0)
 		from = own.start;
-	buf_init(&end, x->arena);
-	cl_key_prefix(&end, table, CL_SLOT_ORDERED);
-	buf_str(&end, st_stored_shard(x->arena, e.shards, from).end);
-	return buf_view(&end);
+	return st_key_of(x->arena, table, CL_SLOT_ORDERED,
+	    st_stored_shard(x->arena, e.shards, from).end);
 }
 
 /* The shards of a table that differs as a whole may still be equal. */

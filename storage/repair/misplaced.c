@@ -69,12 +69,7 @@ struct search {
 static struct str
 bound(const struct search *s, uint32_t id, uint32_t slot, struct str rest)
 {
-	struct buf b;
-
-	buf_init(&b, s->arena);
-	cl_key_prefix(&b, id, (uint16_t)slot);
-	buf_str(&b, rest);
-	return buf_view(&b);
+	return st_key_of(s->arena, id, (uint16_t)slot, rest);
 }
 
 /* No key that kv.c stores under the id reaches this one. */

@@ -161,8 +161,7 @@ read_run(struct reading *r, const struct cl_row_run *run, uint64_t *sum,
 		*sum += digest;
 		*match |= bit;
 		r->visited += r->key.len + r->value.len;
-		r->last.len = 0;
-		buf_str(&r->last, r->key);
+		buf_set(&r->last, r->key);
 		r->more = st_slice_next(&r->slice, &r->key, &r->value);
 	}
 	return !r->slice.paused.len ||

@@ -121,13 +121,10 @@ range_is_right(struct kv *kv, struct st_check *x, const struct st_buckets *b,
 	uint64_t sums[ST_ROW_SUMS] = {0};
 	struct st_count real = {0, 0, 0};
 	bool right = true;
-	struct buf from;
-	struct str k, v;
+	struct str from, k, v;
 
-	buf_init(&from, x->arena);
-	cl_key_prefix(&from, x->table, CL_SLOT_ORDERED);
-	buf_str(&from, range.start);
-	for (bool more = kv_seek(c, buf_view(&from), &k, &v);
+	from = st_key_of(x->arena, x->table, CL_SLOT_ORDERED, range.start);
+	for (bool more = kv_seek(c, from, &k, &v);
 	     more && st_check_within(k, x->table) &&
 	     str_cmp(str_skip(k, CL_KEY_PREFIX), range.end) < 0;
 	     more = kv_next(c, &k, &v)) {
@@ -251,20 +248,16 @@ undo_change(void *arg, uint16_t slot, struct str pk, cl_stamp stamp)
 	struct arena *a = arena_new(h->check->arena, "change");
 	struct st_count then = {0, 0, 0};
 	struct cl_row_head head;
-	struct buf key;
-	struct str row;
+	struct str key, row;
 	int group;
 
-	buf_init(&key, a);
-	cl_key_prefix(&key, h->check->table, slot);
-	buf_str(&key, pk);
-	group = st_check_group(h->check, buf_view(&key));
+	key = st_key_of(a, h->check->table, slot, pk);
+	group = st_check_group(h->check, key);
 	/* The walk omits this version, so only this read verifies its slot. */
-	if (group >= 0 && kv_get_exact(h->kv, KV_ROWS, buf_view(&key), &row) &&
+	if (group >= 0 && kv_get_exact(h->kv, KV_ROWS, key, &row) &&
 	    cl_row_head(row, &head) && head.stamp == stamp) {
-		(void)count_row(&h->balance[group], buf_view(&key), row);
-		(void)count_version(
-		    h, &then, buf_view(&key), arena_str(a, row));
+		(void)count_row(&h->balance[group], key, row);
+		(void)count_version(h, &then, key, arena_str(a, row));
 		subtract(&h->balance[group], &then);
 	}
 	arena_free(a);
@@ -478,8 +471,7 @@ end_step(struct recount *r, struct st_check *x, struct cl_key_range rows,
 		return;
 	if (x->postponed)
 		metric_inc(M_NODE_SCRUBS_SKIPPED);
-	r->state.len = 0;
-	buf_str(&r->state, next);
+	buf_set(&r->state, next);
 	r->id += !next.len;
 }
 

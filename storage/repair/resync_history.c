@@ -126,8 +126,7 @@ copy_page(struct pull *p, struct senders *s, struct cl_history_get *m,
 		return HAS_GAP;
 	if (!page || !import(p, page, m->upto))
 		return FAILED;
-	position->len = 0;
-	buf_str(position, page->next);
+	buf_set(position, page->next);
 	for (uint32_t i = 0; i < page->n_versions; i++)
 		bytes += page->versions[i].key.len + page->versions[i].row.len;
 	p->group->resync.bytes += bytes;

@@ -250,8 +250,7 @@ clear(struct pull *p, struct str after, const struct cl_resync_page *page,
 		out->rows += x.rows;
 		out->bytes += x.bytes;
 		x.at = x.next;
-		position.len = 0;
-		buf_str(&position, x.next.key);
+		buf_set(&position, x.next.key);
 		x.at.key = buf_view(&position);
 		arena_free(catalogs);
 		st_scratch_free(s);

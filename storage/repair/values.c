@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/order.h"
 #include "base/probe.h"
 #include "cluster/row.h"
 #include "storage/raft/elect.h"
@@ -21,7 +22,7 @@
 /* ---- reading ---- */
 
 struct row {
-	uint64_t version, value; /* digests */
+	uint64_t version, value; /* digests; the first is the sort key */
 	struct str key;          /* if the page keeps keys */
 	uint16_t group;
 	/* The other replicas with this version, by the bits of their ranks. */
@@ -104,8 +105,7 @@ read_job(struct kv *kv, void *arg)
 			continue;
 		}
 		add_row(p, (uint16_t)group, k, v);
-		reached.len = 0;
-		buf_str(&reached, k);
+		buf_set(&reached, k);
 		more = kv_next(c, &k, &v);
 	}
 	kv_close(c);
@@ -221,19 +221,11 @@ struct comparison {
 	bool aligned;
 };
 
-static int
-by_version(const void *x, const void *y)
-{
-	const struct row *a = x, *b = y;
-
-	return (a->version > b->version) - (a->version < b->version);
-}
-
 static struct row *
 find_row(const struct comparison *c, uint64_t version)
 {
 	return bsearch(&(struct row){.version = version}, c->own.rows, c->own.n,
-	    sizeof *c->own.rows, by_version);
+	    sizeof *c->own.rows, order_u64);
 }
 
 static uint32_t
@@ -468,7 +460,7 @@ st_values_compare(struct st_check *x, struct str from)
 	c.own = read_page(x, from, STR_NONE, false);
 	if (!c.own.n)
 		return c.own.step;
-	qsort(c.own.rows, c.own.n, sizeof *c.own.rows, by_version);
+	qsort(c.own.rows, c.own.n, sizeof *c.own.rows, order_u64);
 	c.polls = NEW_N(x->arena, struct poll, x->placement->n_slots);
 	if (poll_replicas(&c) && !x->postponed) {
 		c.aligned = true;

@@ -92,30 +92,17 @@ st_check_group(const struct st_check *x, struct str key)
 	return group < x->placement->n_slots && x->wanted[group] ? group : -1;
 }
 
-static struct str
-key_of(const struct st_check *x, uint32_t id, uint16_t slot, struct str rest)
-{
-	struct buf b;
-
-	buf_init(&b, x->arena);
-	cl_key_prefix(&b, id, slot);
-	buf_str(&b, rest);
-	return buf_view(&b);
-}
-
 struct str
 st_check_first_key(const struct st_check *x, uint32_t id)
 {
-	return key_of(
-	    x, id, x->placement->ranged ? CL_SLOT_INTERLEAVED : 0, STR_NONE);
+	return st_key_of(x->arena, id,
+	    x->placement->ranged ? CL_SLOT_INTERLEAVED : 0, STR_NONE);
 }
 
 bool
 st_check_within(struct str key, uint32_t id)
 {
-	struct cur c = cur_of(key);
-
-	return key.len >= CL_KEY_PREFIX && cur_be32(&c) == id;
+	return key.len >= CL_KEY_PREFIX && st_key_table(key) == id;
 }
 
 bool
@@ -126,9 +113,9 @@ st_check_skip(
 	uint16_t slot = cl_key_slot_of(*k);
 
 	if (!cl_key_is_interleaved(*k))
-		to = key_of(x, x->table, slot + 1, STR_NONE);
+		to = st_key_of(x->arena, x->table, slot + 1, STR_NONE);
 	else if (x->shards && str_cmp(pk, ST_CHUNKS_END) < 0)
-		to = key_of(x, x->table, slot,
+		to = st_key_of(x->arena, x->table, slot,
 		    st_stored_shard(x->arena, x->shards, pk).end);
 	else
 		return kv_next(c, k, v);

@@ -380,8 +380,7 @@ make_room(struct st_books *b, struct st_delta *d, struct st_tally *t,
 		run->n = 0;
 	else
 		run->n++;
-	run->last.len = 0;
-	buf_str(&run->last, key);
+	buf_set(&run->last, key);
 }
 
 /* `was` and `is` are empty unless they are live. */

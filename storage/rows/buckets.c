@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/chunk.h"
 #include "storage/engine/kv.h"
 #include "storage/rows/remains.h"
@@ -442,13 +443,6 @@ reshape(const struct st_buckets *b, struct st_bucket *x, int64_t weight_before,
 		join_neighbours(b, x);
 }
 
-static int
-compare_changes(const void *x, const void *y)
-{
-	return str_cmp(((const struct st_bucket_change *)x)->key,
-	    ((const struct st_bucket_change *)y)->key);
-}
-
 static void
 sort_changes(struct st_bucket_change *list, uint32_t n)
 {
@@ -458,7 +452,7 @@ sort_changes(struct st_bucket_change *list, uint32_t n)
 	    sorted < n && str_cmp(list[sorted - 1].key, list[sorted].key) <= 0)
 		sorted++;
 	if (sorted < n)
-		qsort(list, n, sizeof *list, compare_changes);
+		qsort(list, n, sizeof *list, order_str);
 }
 
 void

@@ -79,7 +79,7 @@ bool st_bucket_is_right(
 /* ---- writing ---- */
 
 struct st_bucket_change {
-	struct str key;
+	struct str key; /* first, as the sort key */
 	const uint64_t *delta;
 };
 /* Counts changes of items that the job has made, and reorders the list. Unless

@@ -19,12 +19,7 @@
 static struct str
 whole_key(struct arena *a, uint32_t index, struct str rest)
 {
-	struct buf b;
-
-	buf_init(&b, a);
-	cl_key_prefix(&b, index, CL_SLOT_ORDERED);
-	buf_str(&b, rest);
-	return buf_view(&b);
+	return st_key_of(a, index, CL_SLOT_ORDERED, rest);
 }
 
 void
@@ -429,8 +424,7 @@ find_agreement(
 		    (has_entry && cl_key_cmp(entry.key, at) <= 0 &&
 			!mutate("unimplied_entry_folded")))
 			break;
-		to->len = 0;
-		buf_str(to, at);
+		buf_set(to, at);
 		if (ends || read >= bytes)
 			break;
 		read += row.key.len + row.value.len;

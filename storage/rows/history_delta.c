@@ -149,8 +149,7 @@ st_delta_apply(struct buf *out, struct str delta, struct str later)
 
 	if (!st_is_delta(delta) || !st_version_head(delta, &h))
 		return false;
-	out->len = 0;
-	buf_str(out, cur_bytes(&steps, CL_ROW_HEADER));
+	buf_set(out, cur_bytes(&steps, CL_ROW_HEADER));
 	out->p[0] = CL_ROW_FORMAT;
 	sum = cur_le32(&steps);
 	(void)cur_bytes(&source, CL_ROW_HEADER);

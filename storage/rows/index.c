@@ -245,14 +245,12 @@ static struct entry
 derived_entry(struct st_indexes *x, const struct st_index *i, struct str key,
     const struct st_derived *d)
 {
-	struct buf b;
+	struct str entry_key;
 
 	if (d->error || !d->key.len)
 		return (struct entry){.columns = 0};
-	buf_init(&b, x->row);
-	cl_key_prefix(&b, i->def->id, cl_key_slot_of(key));
-	buf_str(&b, d->key);
-	return (struct entry){buf_view(&b), d->key.len - d->pk.len,
+	entry_key = st_key_of(x->row, i->def->id, cl_key_slot_of(key), d->key);
+	return (struct entry){entry_key, d->key.len - d->pk.len,
 	    ex_index_projection(x->row, i->def, d->row)};
 }
 
@@ -737,16 +735,14 @@ has_its_row(
 	struct cl_row_head h;
 	struct entry entry;
 	struct str pk, row;
-	struct buf b;
+	struct str row_key;
 
 	if (i->computed || !st_index_entry_pk(i->def, key, value, &pk))
 		return false;
-	buf_init(&b, x->arena);
-	cl_key_prefix(&b, i->def->table, cl_key_slot_of(key));
-	buf_str(&b, pk);
-	return kv_get(kv, KV_ROWS, buf_view(&b), &row) &&
-	       cl_row_head(row, &h) && !(h.flags & CL_ROW_TOMBSTONE) &&
-	       plain_entry(x, i, buf_view(&b), row, &entry) &&
+	row_key = st_key_of(x->arena, i->def->table, cl_key_slot_of(key), pk);
+	return kv_get(kv, KV_ROWS, row_key, &row) && cl_row_head(row, &h) &&
+	       !(h.flags & CL_ROW_TOMBSTONE) &&
+	       plain_entry(x, i, row_key, row, &entry) &&
 	       str_eq(entry.key, key);
 }
 

@@ -1,6 +1,7 @@
 #include "storage/rows/index_cost.h"
 
 #include "base/guard.h"
+#include "cluster/entry_table.h"
 #include "cluster/feature.h"
 #include "cluster/key.h"
 #include "cluster/locale.h"
@@ -191,16 +192,9 @@ is_collated_input(const struct cl_catalog *c, uint32_t table, uint32_t column)
 {
 	const struct cl_index *x;
 
-	for (size_t at = 0; (x = cl_index_each(c, table, &at));) {
-		if (!st_index_is_collated(x))
-			continue;
-		for (uint32_t i = 0; i < x->n_columns; i++)
-			if (x->columns[i].column == column)
-				return true;
-		for (uint32_t i = 0; i < x->n_inputs; i++)
-			if (x->inputs[i] == column)
-				return true;
-	}
+	for (size_t at = 0; (x = cl_index_each(c, table, &at));)
+		if (st_index_is_collated(x) && cl_index_reads(x, column))
+			return true;
 	return false;
 }
 

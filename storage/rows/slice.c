@@ -103,12 +103,7 @@ st_slice_open(struct st_slice *s, struct kv *kv, struct arena *a,
 static struct str
 row_key(struct st_slice *s, uint32_t table, struct str pk)
 {
-	struct buf b;
-
-	buf_init(&b, s->arena);
-	cl_key_prefix(&b, table, st_span_prefix(s->span));
-	buf_str(&b, pk);
-	return buf_view(&b);
+	return st_key_of(s->arena, table, st_span_prefix(s->span), pk);
 }
 
 static bool

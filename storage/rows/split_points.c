@@ -111,8 +111,7 @@ merge_streams(struct stream s[2], struct arena *a, const uint64_t *offsets,
 			bounds[i++] = arena_str(a, bound);
 			continue;
 		}
-		last.len = 0;
-		buf_str(&last, owner_key(next));
+		buf_set(&last, owner_key(next));
 		/* A bucket may reach far beyond the other stream's position. */
 		passed +=
 		    advance(next, slack + (both ? room / PRECISION / 2 : room));

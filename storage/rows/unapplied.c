@@ -134,14 +134,6 @@ read_writes(const struct st_unapplied_part *p, struct kv *kv, struct arena *a,
 	return n;
 }
 
-static bool
-is_of_table(struct str key, uint32_t table)
-{
-	struct cur c = cur_of(key);
-
-	return cur_be32(&c) == table;
-}
-
 void
 st_unapplied_keys(const struct st_unapplied *u, struct kv *kv, struct arena *a,
     uint32_t table,
@@ -156,7 +148,7 @@ st_unapplied_keys(const struct st_unapplied *u, struct kv *kv, struct arena *a,
 		uint32_t n = read_writes(&u->parts[i], kv, own, &w);
 
 		for (; more && n; n--, w++)
-			more = !is_of_table(w->key, table) ||
+			more = st_key_table(w->key) != table ||
 			       each(arg, cl_key_slot_of(w->key),
 				   str_skip(w->key, CL_KEY_PREFIX),
 				   u->parts[i].committed);
@@ -177,7 +169,8 @@ keep_rows(const struct cl_index *x, struct cl_write *list, uint32_t n_writes)
 	for (const struct cl_write *w = list; w != list + n_writes; w++) {
 		struct cl_row_head h;
 
-		if (w->kind != CL_WRITE_PUT || !is_of_table(w->key, x->table) ||
+		if (w->kind != CL_WRITE_PUT ||
+		    st_key_table(w->key) != x->table ||
 		    cl_key_is_chunk(w->key) || !cl_row_head(w->value, &h) ||
 		    h.flags & CL_ROW_TOMBSTONE)
 			continue;
@@ -384,8 +377,7 @@ row_after(struct view *v, uint32_t part, const struct cl_write *w,
 		return str_of(tombstone, sizeof tombstone);
 	if (w->kind == CL_WRITE_RESTAMP)
 		old = cl_row_with_xmin(v->arena, old, cl_row_xmin(old));
-	room->len = 0;
-	buf_str(room, old);
+	buf_set(room, old);
 	cl_row_set_stamp(room->p, stamp);
 	cl_row_set_newcomer(buf_view(room), false);
 	return buf_view(room);
@@ -442,8 +434,7 @@ view_get(struct kv *kv, enum kv_file f, struct str key, struct str *val)
 	if (f != KV_ROWS || !find_write(v, key, &part, &w))
 		return done(v, kv_get(v->below, f, key, val));
 	if (w.kind == CL_WRITE_PUT) {
-		v->row.len = 0;
-		buf_str(&v->row, w.value);
+		buf_set(&v->row, w.value);
 		w.value = buf_view(&v->row);
 	} else if (w.kind != CL_WRITE_DELETE) {
 		(void)kv_get(v->below, f, key, val);
@@ -583,12 +574,10 @@ seek(struct view_cur *c, bool reverse, struct str key, struct str *k,
     struct str *v)
 {
 	/* The key may be one that this cursor has returned. */
-	c->row.len = 0;
-	buf_str(&c->row, key);
+	buf_set(&c->row, key);
 	drop_heads(c);
 	c->reverse = reverse;
-	c->from.len = 0;
-	buf_str(&c->from, buf_view(&c->row));
+	buf_set(&c->from, buf_view(&c->row));
 	make_heads(c);
 	c->live = (reverse ? kv_seek_before : kv_seek)(
 	    c->below, buf_view(&c->from), &c->key, &c->value);

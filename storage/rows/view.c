@@ -88,13 +88,6 @@ horizon_of(struct view *v, uint32_t id)
 	return v->horizon;
 }
 
-static void
-set_bytes(struct buf *b, struct str s)
-{
-	b->len = 0;
-	buf_str(b, s);
-}
-
 /* Passes on `result`, and whether the transaction below has failed. */
 static bool
 done(struct view *v, bool result)
@@ -199,7 +192,7 @@ place_head(struct view_cur *c, struct head *h, struct str key, bool after)
 	h->key.len = 0;
 	cl_key_prefix(&h->key, c->index, slot);
 	buf_str(&h->key, str_skip(k, ST_HISTORY_HEAD + sizeof slot));
-	set_bytes(&h->value, str_skip(val, ENTRY_HEAD));
+	buf_set(&h->value, str_skip(val, ENTRY_HEAD));
 	h->reverse = c->reverse;
 	return true;
 }
@@ -281,7 +274,7 @@ first_entry(struct view_cur *c, struct str *k, struct str *v)
 		*v = buf_view(&h->value);
 	}
 	if (found)
-		set_bytes(&c->last, *k);
+		buf_set(&c->last, *k);
 	return found;
 }
 
@@ -327,7 +320,7 @@ seek_entry(struct view_cur *c, struct str key, struct str *k, struct str *v)
 		id = cur_of(str_of(padded, sizeof padded));
 		index = cur_be32(&id) - c->reverse;
 	}
-	set_bytes(&c->last, STR_NONE);
+	buf_set(&c->last, STR_NONE);
 	if (key.len > ID_BYTES)
 		buf_str(&c->last, key);
 	else

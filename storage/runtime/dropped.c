@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/object_ids.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/holds.h"
@@ -20,7 +21,7 @@
 #define LISTED UINT64_MAX
 
 struct record {
-	uint32_t table;
+	uint32_t table; /* first, as the sort key */
 	uint32_t placement;
 	cl_stamp seen;   /* not below the stamp of the drop */
 	uint64_t number; /* of drops that were noted up to this one */
@@ -68,17 +69,8 @@ state_of(struct st_node *n)
 static uint32_t
 position(const struct st_dropped *d, uint32_t table)
 {
-	uint32_t lo = 0, hi = d->n;
-
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (d->records[mid].table < table)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	return order_rank(
+	    &table, d->records, d->n, sizeof *d->records, order_u32);
 }
 
 static const struct record *
@@ -507,17 +499,9 @@ st_dropped_kept(const struct st_node *n, struct arena *a)
 	return (struct st_kept){ids, count};
 }
 
-static int
-compare_ids(const void *x, const void *y)
-{
-	uint32_t a = *(const uint32_t *)x, b = *(const uint32_t *)y;
-
-	return (a > b) - (a < b);
-}
-
 bool
 st_kept_has(struct st_kept kept, uint32_t table)
 {
 	return kept.n &&
-	       bsearch(&table, kept.ids, kept.n, sizeof table, compare_ids);
+	       bsearch(&table, kept.ids, kept.n, sizeof table, order_u32);
 }

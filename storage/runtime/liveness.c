@@ -31,6 +31,16 @@ st_link_alive(struct st_node *n, uint32_t member)
 }
 
 bool
+st_link_all_alive(struct st_node *n, const struct cl_slot_map *group)
+{
+	for (uint32_t i = 0; i < group->n; i++)
+		if (group->members[i] != n->id.member &&
+		    !st_link_alive(n, group->members[i]))
+			return false;
+	return true;
+}
+
+bool
 st_links_all_alive(struct st_node *n)
 {
 	const struct cl_object *o;

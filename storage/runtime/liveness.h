@@ -94,6 +94,8 @@ struct st_link {
 struct st_link *st_link_get(struct st_node *n, uint32_t member);
 /* Heard of within a few beats? */
 bool st_link_alive(struct st_node *n, uint32_t member);
+/* Whether st_link_alive holds for every other replica of a group. */
+bool st_link_all_alive(struct st_node *n, const struct cl_slot_map *group);
 /* Whether every other node is alive, except witnesses and dead nodes. */
 bool st_links_all_alive(struct st_node *n);
 

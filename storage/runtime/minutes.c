@@ -1,5 +1,7 @@
 #include "storage/runtime/minutes.h"
 
+#include "base/order.h"
+
 #define RECORD       'y' /* in KV_META */
 #define FORMAT       1u
 #define GATEWAYS_MAX 1024u
@@ -25,12 +27,6 @@ decode(struct arena *a, struct str value, struct cur *ids)
 	return list->n_items == 1 && ids->left % 8 == 0 ? list->items : NULL;
 }
 
-static uint64_t
-higher(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
-
 static void
 add(struct cl_minute *to, const struct cl_minute *x)
 {
@@ -39,10 +35,10 @@ add(struct cl_minute *to, const struct cl_minute *x)
 	to->statements += x->statements;
 	to->statement_us += x->statement_us;
 	to->errors += x->errors;
-	to->nodes_down = (uint32_t)higher(to->nodes_down, x->nodes_down);
-	to->cpu_us = higher(to->cpu_us, x->cpu_us);
-	to->flush_us = higher(to->flush_us, x->flush_us);
-	to->disk_bytes = higher(to->disk_bytes, x->disk_bytes);
+	to->nodes_down = (uint32_t)u64_max(to->nodes_down, x->nodes_down);
+	to->cpu_us = u64_max(to->cpu_us, x->cpu_us);
+	to->flush_us = u64_max(to->flush_us, x->flush_us);
+	to->disk_bytes = u64_max(to->disk_bytes, x->disk_bytes);
 }
 
 bool

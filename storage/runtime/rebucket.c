@@ -46,8 +46,7 @@ run_steps(struct engine *e, const struct st_node *n, struct step s)
 			 ENGINE_FULL &&
 		     (!n || (s.attempts <= ATTEMPTS_MAX &&
 				n->state == ST_NODE_SERVING));
-		position.len = 0;
-		buf_str(&position, s.next);
+		buf_set(&position, s.next);
 		arena_reset(s.arena);
 		s.from = arena_str(s.arena, buf_view(&position));
 	}

@@ -1,5 +1,7 @@
 #include "storage/runtime/yield.h"
 
+#include "base/order.h"
+
 /* The load of clients, from 0 to FULL. At FULL, a step and its pause take
  * conf.yield_divisor times as long as the step. */
 #define FULL 1000u
@@ -90,19 +92,13 @@ scaled(uint64_t value, uint64_t idle, uint64_t full)
 }
 
 static uint64_t
-larger(uint64_t x, uint64_t y)
-{
-	return x > y ? x : y;
-}
-
-static uint64_t
 load_at(const struct st_yield *y, uint64_t now)
 {
-	uint64_t span_us = larger(now - y->window_us, WINDOW_US);
+	uint64_t span_us = u64_max(now - y->window_us, WINDOW_US);
 	uint64_t faded = (now - y->window_us) * FULL / FADE_US;
 
-	return larger(y->load > faded ? y->load - faded : 0,
-	    larger(
+	return u64_max(y->load > faded ? y->load - faded : 0,
+	    u64_max(
 		scaled(y->requests * 1000000 / span_us, IDLE_RATE, FULL_RATE),
 		scaled(y->waited_us * 1000 / span_us, IDLE_WAIT, FULL_WAIT)));
 }
@@ -159,10 +155,10 @@ st_yield_end(struct st_node *n, uint64_t begun_us)
 	y->owed_us += (step_us < STEP_MAX_US ? step_us : STEP_MAX_US) *
 		      (n->conf.yield_divisor - 1) * load / FULL;
 	if (y->owed_us >= PAUSE_MIN_US) {
-		y->free_us = larger(y->free_us, now) + y->owed_us;
+		y->free_us = u64_max(y->free_us, now) + y->owed_us;
 		y->owed_us = 0;
 	}
-	y->ended_us = larger(y->free_us, now);
+	y->ended_us = u64_max(y->free_us, now);
 }
 
 bool

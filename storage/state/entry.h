@@ -95,7 +95,7 @@ st_entry_resolves(enum st_entry_kind kind)
 }
 
 struct st_schema {
-	uint32_t table;
+	uint32_t table; /* first, as the sort key */
 	uint32_t version;
 };
 

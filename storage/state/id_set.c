@@ -1,26 +1,12 @@
 #include "storage/state/id_set.h"
 
-#include <stdlib.h>
-
-static int
-compare_ids(const void *x, const void *y)
-{
-	uint32_t a = *(const uint32_t *)x, b = *(const uint32_t *)y;
-
-	return (a > b) - (a < b);
-}
+#include "base/order.h"
 
 void
 st_id_set_sort(struct st_id_set *s)
 {
-	uint32_t n = 0;
-
-	if (s->n)
-		qsort(s->ids, s->n, sizeof *s->ids, compare_ids);
-	for (uint32_t i = 0; i < s->n; i++)
-		if (!n || s->ids[n - 1] != s->ids[i])
-			s->ids[n++] = s->ids[i];
-	s->n = n;
+	s->n =
+	    (uint32_t)order_distinct(s->ids, s->n, sizeof *s->ids, order_u32);
 }
 
 void
@@ -46,15 +32,5 @@ st_id_set_add_all(struct st_id_set *s, const struct st_id_set *more)
 uint32_t
 st_id_set_position(const struct st_id_set *s, uint32_t id)
 {
-	uint32_t low = 0, high = s->n;
-
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (s->ids[middle] < id)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return order_rank(&id, s->ids, s->n, sizeof *s->ids, order_u32);
 }

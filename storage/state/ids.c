@@ -1,5 +1,7 @@
 #include "storage/state/ids.h"
 
+#include "cluster/key.h"
+
 void
 st_ballot_put(struct buf *b, const struct raft_term *v)
 {
@@ -224,5 +226,16 @@ st_key_table_start(struct arena *a, uint32_t table)
 
 	buf_init(&b, a);
 	buf_be32(&b, table);
+	return buf_view(&b);
+}
+
+struct str
+st_key_of(struct arena *a, uint32_t id, uint16_t slot, struct str rest)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	cl_key_prefix(&b, id, slot);
+	buf_str(&b, rest);
 	return buf_view(&b);
 }

@@ -104,6 +104,9 @@ st_key_table(struct str key)
 
 /* The lowest key with that id. */
 struct str st_key_table_start(struct arena *a, uint32_t table);
+/* The key of a row or an index entry: cl_key_prefix, then `rest`. */
+struct str st_key_of(
+    struct arena *a, uint32_t id, uint16_t slot, struct str rest);
 
 void st_key_log(struct buf *b, struct st_gid g, uint64_t index);
 void st_key_group(struct buf *b, struct st_gid g);

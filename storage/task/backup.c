@@ -109,12 +109,6 @@ write_file(struct page *p)
 	return NULL;
 }
 
-static void
-free_files_ev(void *arg)
-{
-	arena_free(arg);
-}
-
 static struct err *
 export_rows(struct page *p, struct buf *out)
 {
@@ -122,7 +116,7 @@ export_rows(struct page *p, struct buf *out)
 	struct err *e;
 
 	p->files = arena_new(NULL, "backup file");
-	arena_cleanup(task->arena, free_files_ev, p->files);
+	arena_cleanup(task->arena, arena_free_ev, p->files);
 	e = write_file(p);
 	if (e || p->error)
 		(void)offload(p, discard_file);

@@ -208,8 +208,7 @@ read_rows(struct page *p)
 			break;
 		}
 		bytes += key.len + value.len;
-		p->last.len = 0;
-		buf_str(&p->last, key);
+		buf_set(&p->last, key);
 	}
 	p->bytes += bytes;
 	return NULL;

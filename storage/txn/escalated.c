@@ -30,19 +30,14 @@ label_of(const struct st_tenure *t)
 static struct str
 bound_at(struct arena *a, uint32_t table, uint32_t slot, struct str pk)
 {
-	struct buf b;
-
-	buf_init(&b, a);
-	cl_key_prefix(&b, table + (slot >> 16), (uint16_t)slot);
-	buf_str(&b, pk);
-	return buf_view(&b);
+	return st_key_of(a, table + (slot >> 16), (uint16_t)slot, pk);
 }
 
 /* Returns a range that has the key, and that the catalog gives to one group. */
 static struct cl_key_range
 shard_around(struct arena *a, const struct cl_catalog *c, struct str key)
 {
-	uint32_t table = st_table_of_key(key), placement;
+	uint32_t table = st_key_table(key), placement;
 	uint16_t slot = cl_key_slot_of(key);
 	struct cl_span slots = {slot, slot};
 	struct cl_key_range rows = {STR_NONE, STR_NONE};
@@ -129,7 +124,7 @@ next_set(struct st_node *n, const struct st_lock_owner *by, struct str key,
 	for (struct list *at = x ? x->req.wait.next : sets->next; at != sets;
 	     at = at->next) {
 		x = LIST_ENTRY(at, struct st_held, req.wait);
-		if (x->use->table == st_table_of_key(key) &&
+		if (x->use->table == st_key_table(key) &&
 		    x->req.set_lock >= lock &&
 		    st_lock_same_owner(x->req.by, by) &&
 		    (cl_key_set_has(x->req.set, XXH3_64bits(key.p, key.len)) ||
@@ -234,8 +229,8 @@ st_cover_parse(struct str key, struct cl_key_range *out)
 	out->end = cur_lenstr(&c);
 	return out->start.len >= CL_KEY_PREFIX &&
 	       out->end.len >= CL_KEY_PREFIX && table < UINT32_MAX - 1 &&
-	       st_table_of_key(out->start) == table &&
-	       st_table_of_key(out->end) - table <= 1;
+	       st_key_table(out->start) == table &&
+	       st_key_table(out->end) - table <= 1;
 }
 
 /* Returns whether the filter has selected any keys. */
@@ -362,7 +357,7 @@ st_escalated_install(
     struct st_tenure *t, struct st_holder *h, const struct cl_lock_copy *y)
 {
 	struct st_held *x = st_holder_set(
-	    t->node, h, st_table_of_key(y->key), y->lock, y->savepoint);
+	    t->node, h, st_key_table(y->key), y->lock, y->savepoint);
 	struct cl_key_range keys;
 
 	t->node->rowlocks->n_copies += !x->copied;

@@ -57,12 +57,6 @@ end_of(const struct st_node *n, struct str key)
 	return &n->rowlocks->leases->ends[XXH3_64bits(key.p, key.len) % KEYS];
 }
 
-static cl_stamp
-later(cl_stamp x, cl_stamp y)
-{
-	return x > y ? x : y;
-}
-
 static bool
 has_level(const struct st_node *n)
 {
@@ -78,7 +72,7 @@ may_grant(const struct st_prop *p)
 {
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		const struct cl_cond *c = &p->m->conds[i];
-		uint32_t table = st_table_of_key(c->key);
+		uint32_t table = st_key_table(c->key);
 
 		if (world_mono_us(p->node->world) <
 			table_of(p->node, table)->quiet_until_us ||
@@ -102,12 +96,13 @@ grant(struct st_prop *p)
 		l->ends = NEW_N(l->arena, cl_stamp, KEYS);
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		struct str key = p->m->conds[i].key;
-		struct table *t = table_of(p->node, st_table_of_key(key));
+		struct table *t = table_of(p->node, st_key_table(key));
 
 		if (p->m->conds[i].kind != CL_COND_PRESENT)
 			continue;
-		*end_of(p->node, key) = later(*end_of(p->node, key), end);
-		t->end = later(t->end, end);
+		*end_of(p->node, key) =
+		    cl_stamp_max(*end_of(p->node, key), end);
+		t->end = cl_stamp_max(t->end, end);
 	}
 	p->out->outcome = CL_APPLIED;
 	p->out->stamp = end;
@@ -187,7 +182,7 @@ keep_quiet(const struct st_node *n, struct table *t, uint64_t us)
 static cl_stamp
 note_removal(const struct st_node *n, struct str key)
 {
-	struct table *t = table_of(n, st_table_of_key(key));
+	struct table *t = table_of(n, st_key_table(key));
 	cl_stamp end = t->end ? cl_stamp_min(t->end, *end_of(n, key)) : 0;
 
 	keep_quiet(n, t, end && end >= st_now(n) ? LONG_QUIET_US : QUIET_US);
@@ -219,7 +214,7 @@ st_key_leases_end(
 			   : g->inherited_stamp + CL_KEY_LEASE;
 
 	for (uint32_t i = 0; i < n; i++)
-		end = later(end, note_removal(g->node, keys[i].key));
+		end = cl_stamp_max(end, note_removal(g->node, keys[i].key));
 	if (!has_level(g->node) && mutate("key_leases_need_known_level"))
 		return 0;
 	return g->node->conf.level >= CL_FEATURE_KEY_LEASES ? end : 0;
@@ -228,7 +223,7 @@ st_key_leases_end(
 cl_stamp
 st_key_leases_table_end(const struct st_group *g, uint32_t table)
 {
-	return later(
+	return cl_stamp_max(
 	    st_key_leases_end(g, NULL, 0), table_of(g->node, table)->end);
 }
 
@@ -254,8 +249,8 @@ st_key_leases_outlast(
 void
 st_key_leases_await(struct st_node *n, struct str key)
 {
-	await_end(n, later(note_removal(n, key),
-			 table_of(n, st_table_of_key(key))->inherited));
+	await_end(n, cl_stamp_max(note_removal(n, key),
+			 table_of(n, st_key_table(key))->inherited));
 }
 
 cl_stamp
@@ -264,8 +259,8 @@ st_key_leases_next(const struct st_node *n, uint32_t *table)
 	for (cl_stamp now = st_now(n); *table < TABLES; ++*table) {
 		const struct table *t = table_of(n, *table);
 
-		if (later(t->end, t->inherited) > now)
-			return later(t->end, t->inherited);
+		if (cl_stamp_max(t->end, t->inherited) > now)
+			return cl_stamp_max(t->end, t->inherited);
 	}
 	return 0;
 }
@@ -275,8 +270,8 @@ st_key_leases_inherit(struct st_node *n, uint32_t table, cl_stamp end)
 {
 	struct table *t = table_of(n, table);
 
-	t->inherited =
-	    later(t->inherited, cl_stamp_min(end, st_now(n) + CL_KEY_LEASE));
+	t->inherited = cl_stamp_max(
+	    t->inherited, cl_stamp_min(end, st_now(n) + CL_KEY_LEASE));
 }
 
 void
@@ -311,9 +306,9 @@ removals_end(const struct st_prop *p)
 	for (uint32_t i = 0; p->node->rowlocks->leases->ends && i < m->n_writes;
 	     i++)
 		if (m->writes[i].kind == CL_WRITE_DELETE &&
-		    table_of(p->node, st_table_of_key(m->writes[i].key))->end)
-			end =
-			    later(end, note_removal(p->node, m->writes[i].key));
+		    table_of(p->node, st_key_table(m->writes[i].key))->end)
+			end = cl_stamp_max(
+			    end, note_removal(p->node, m->writes[i].key));
 	return end;
 }
 
@@ -334,7 +329,7 @@ st_key_leases_hold(struct st_prop *p)
 	if (!is_leased(m) || mutate("key_lease_never_ends"))
 		return true;
 	if (st_prop_stamp_floor(p) + MARGIN < m->conds[last].arg &&
-	    later(st_now(p->node), p->node->served) + MARGIN <
+	    cl_stamp_max(st_now(p->node), p->node->served) + MARGIN <
 		m->conds[last].arg) {
 		p->stamp_max = m->conds[last].arg;
 		return true;

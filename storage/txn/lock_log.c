@@ -169,12 +169,7 @@ is_empty(const struct row *r)
 static struct str
 key_of(struct arena *a, struct str session)
 {
-	struct buf b;
-
-	buf_init(&b, a);
-	cl_key_prefix(&b, CL_TABLE_LOCK_LOG, 0);
-	buf_str(&b, session);
-	return buf_view(&b);
+	return st_key_of(a, CL_TABLE_LOCK_LOG, 0, session);
 }
 
 struct st_lock_log *

@@ -112,7 +112,7 @@ arrives_ev(const struct st_key_filter *f, struct str key)
 {
 	const struct arriving *x = (const struct arriving *)f;
 	const struct cl_table *t =
-	    cl_catalog_table(x->catalog, st_table_of_key(key));
+	    cl_catalog_table(x->catalog, st_key_table(key));
 	const struct cl_placement *source =
 	    t ? cl_catalog_placement(x->catalog, t->placement) : NULL;
 	const struct cl_shards *m;

@@ -302,8 +302,8 @@ may_be_costly(
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_write *w = &writes[i];
 
-		if (table != st_table_of_key(w->key)) {
-			table = st_table_of_key(w->key);
+		if (table != st_key_table(w->key)) {
+			table = st_key_table(w->key);
 			cost = st_table_index_cost(c, table);
 			collated = st_table_is_collated(c, table);
 			any_row =
@@ -356,7 +356,7 @@ part_may_be_costly(const struct st_group *g, const struct st_part *p)
 		return may_be_costly(c, p->e.writes, p->e.n_writes);
 	for (uint32_t i = 0; i < p->locks.n_runs; i++) {
 		const struct st_key_run *keys = &p->locks.runs[i];
-		uint32_t table = st_table_of_key(keys->first);
+		uint32_t table = st_key_table(keys->first);
 		enum st_index_cost cost = st_table_index_cost(c, table);
 
 		if (st_table_may_have_costly_text(c, table))

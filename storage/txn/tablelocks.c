@@ -36,14 +36,6 @@ struct barrier {
 	uint64_t set_us;
 };
 
-uint32_t
-st_table_of_key(struct str key)
-{
-	struct cur c = cur_of(key);
-
-	return key.len >= 4 ? cur_be32(&c) : 0;
-}
-
 static struct list *
 barriers_of(struct st_node *n, uint32_t table)
 {
@@ -247,8 +239,8 @@ bool
 st_barriers_block(struct st_node *n, const struct st_lock_owner *by,
     struct str key, unsigned strength)
 {
-	struct st_table_wait what = {.table = st_table_of_key(key),
-	    .mode = cl_mode_of_row_lock(strength)};
+	struct st_table_wait what = {
+	    .table = st_key_table(key), .mode = cl_mode_of_row_lock(strength)};
 
 	return find_barriers(n, by, &what, NULL);
 }

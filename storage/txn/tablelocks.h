@@ -17,8 +17,6 @@ bool st_table_unreadable(
 
 /* ---- for rowlocks.c and barrier_recovery.c ---- */
 
-/* Returns the table of a row key, or 0 for a malformed key. */
-uint32_t st_table_of_key(struct str key);
 /* Returns the counter of the session's row lock requests with that mode. */
 struct st_table_use *st_table_use(
     struct st_holder *h, uint32_t table, enum cl_table_mode mode);

@@ -34,7 +34,7 @@ st_watches_new(struct arena *a)
 static uint64_t
 table_bit(struct str key)
 {
-	return 1ull << st_table_of_key(key) % 64;
+	return 1ull << st_key_table(key) % 64;
 }
 
 static uint64_t *

@@ -515,7 +515,7 @@ has_all(struct st_group *g, uint32_t member)
 {
 	struct world *w = g->node->world;
 	struct raft_term ballot = g->raft->term;
-	const struct st_progress *p = NULL;
+	const struct st_progress *p;
 
 	st_riders_flush(g);
 	g->closed_until_us =
@@ -532,6 +532,8 @@ has_all(struct st_group *g, uint32_t member)
 	}
 	g->closed_until_us = 0;
 	cond_broadcast(&g->changed);
+	/* Another follower may have taken its slot during the last wait. */
+	p = st_replicate_peer(g, member);
 	return is_in_office(g, &ballot) && p &&
 	       (p->raft->match == g->raft->last ||
 		   mutate("handed_over_behind"));

@@ -41,13 +41,15 @@
 const char *malloc_conf = MALLOC_CONF;
 
 /* jemalloc usually keeps the addresses of free pages. Under a limit on them, a
- * shortage would then never end. This runs before any library allocates. */
+ * shortage would then never end. The threads' caches are off too: jemalloc 5.3
+ * creates one at a thread's first allocation, ignores a failure, and then
+ * dereferences the missing cache. This runs before any library allocates. */
 #if !WITH_ASAN && !WITH_TSAN
 static void
 configure_malloc(void)
 {
 	if (memory_mapping_limit())
-		malloc_conf = MALLOC_CONF ",retain:false";
+		malloc_conf = MALLOC_CONF ",retain:false,tcache:false";
 }
 
 __attribute__((section(".preinit_array"),

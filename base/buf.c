@@ -56,6 +56,13 @@ buf_str(struct buf *b, struct str s)
 }
 
 void
+buf_terminated(struct buf *b, struct str s)
+{
+	buf_str(b, s);
+	buf_u8(b, 0);
+}
+
+void
 buf_set(struct buf *b, struct str s)
 {
 	b->len = 0;

@@ -20,6 +20,8 @@ void buf_init(struct buf *b, struct arena *a);
 void *buf_reserve(struct buf *b, size_t n);
 void buf_put(struct buf *b, const void *p, size_t n);
 void buf_str(struct buf *b, struct str s);
+/* `s` and a NUL, as cur_cstr reads it. */
+void buf_terminated(struct buf *b, struct str s);
 /* Replaces the contents. `s` is not part of them. */
 void buf_set(struct buf *b, struct str s);
 /* `s` between two quotes, with each quote in it doubled. */

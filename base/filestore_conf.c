@@ -2,7 +2,6 @@
 #include "base/filestore_conf.h"
 
 #include <errno.h>
-#include <unistd.h>
 
 #include "base/conf_online.h"
 #include "base/filestore_keys.h"

@@ -67,4 +67,15 @@ list_pop(struct list *head)
 	for (struct list *var = (head)->next, *var##_n = var->next;            \
 	     var != (head); var = var##_n, var##_n = var->next)
 
+/* Returns n empty lists, such as the buckets of a hash table. */
+static inline struct list *
+list_array(struct arena *a, size_t n)
+{
+	struct list *lists = NEW_N(a, struct list, n);
+
+	for (size_t i = 0; i < n; i++)
+		list_init(&lists[i]);
+	return lists;
+}
+
 #endif

@@ -45,23 +45,28 @@ order_str(const void *left, const void *right)
 	return str_cmp(*(const struct str *)left, *(const struct str *)right);
 }
 
+/* Binary search. `before` is a condition on the unsigned variable `at` that
+ * holds for a prefix of the indexes below n. Sets `at` to its length. */
+#define BISECT(at, n, before)                                                  \
+	do {                                                                   \
+		__typeof__(at) low_ = 0, high_ = (n);                          \
+		while (((at) = low_ + (high_ - low_) / 2) < high_)             \
+			if (before)                                            \
+				low_ = (at) + 1;                               \
+			else                                                   \
+				high_ = (at);                                  \
+	} while (0)
+
 /* Returns how many of n sorted items are below the key, which is where the key
  * is or belongs. `order` gets an item on the left and the key on the right. */
 static inline uint32_t
 order_rank(const void *key, const void *items, uint32_t n, size_t size,
     order_fn *order)
 {
-	uint32_t low = 0, high = n;
+	uint32_t at;
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (order((const char *)items + middle * size, key) < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	BISECT(at, n, order((const char *)items + at * size, key) < 0);
+	return at;
 }
 
 /* Sorts n items, keeps one of each run of equal ones, and returns how many are

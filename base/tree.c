@@ -7,7 +7,6 @@
 
 #include <stdatomic.h>
 
-#include "base/arena.h"
 #include "base/arena_sized.h"
 #include "base/err.h"
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 
 /* A group sheds load above the first percentage of the mean, and takes loaded
  * shards for their bytes only up to the second. So the two rules do not undo
@@ -291,17 +292,10 @@ is_better(const struct plan_shard *s, const struct plan_shard *best,
 static uint32_t
 first_at(const struct home *h, double position)
 {
-	uint32_t low = 0, high = h->n_movable;
+	uint32_t at;
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (h->movable[middle]->position < position)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	BISECT(at, h->n_movable, h->movable[at]->position < position);
+	return at;
 }
 
 /* Searches in both directions from the target's position. No shard costs less

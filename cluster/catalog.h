@@ -732,6 +732,20 @@ struct cl_routine {
 	struct str options;    /* the definition of an aggregate */
 };
 
+/* Whether the inputs of r are the first `least` to `most` of these types. */
+static inline bool
+cl_routine_takes(const struct cl_routine *r, const uint32_t *types,
+    uint32_t least, uint32_t most)
+{
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < r->n_args; i++)
+		if (cl_arg_is_input(&r->args[i]) &&
+		    (n == most || r->args[i].type != types[n++]))
+			return false;
+	return n >= least;
+}
+
 void cl_routine_sign(struct arena *a, struct cl_routine *r);
 
 /* The bits of a trigger's type are on disk, and are those of pg_trigger. A

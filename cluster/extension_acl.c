@@ -1,7 +1,5 @@
 #include "cluster/extension_acl.h"
 
-#include "cluster/roles.h"
-
 static bool
 is_dropped(const struct cl_catalog *c, uint32_t role)
 {

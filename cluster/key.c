@@ -1,6 +1,7 @@
 #include "cluster/key.h"
 
 #include "base/float_bits.h"
+#include "base/order.h"
 #include "cluster/key_int.h"
 #include "cluster/msg.h"
 
@@ -412,17 +413,10 @@ cl_key_after_prefix(struct arena *a, struct str prefix)
 uint32_t
 cl_ranges_at(const struct cl_key_range *r, uint32_t n, struct str key)
 {
-	uint32_t lo = 0, hi = n;
+	uint32_t at;
 
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (r[mid].end.len && str_cmp(r[mid].end, key) <= 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	BISECT(at, n, r[at].end.len && str_cmp(r[at].end, key) <= 0);
+	return at;
 }
 
 bool

@@ -115,6 +115,15 @@ bool cl_key_read_num(
 /* Row and index key prefix. */
 #define CL_KEY_PREFIX 6
 void cl_key_prefix(struct buf *b, uint32_t table, uint16_t slot);
+
+/* The id with which a row key begins; 0 if the key is too short. */
+static inline uint32_t
+cl_key_table(struct str key)
+{
+	struct cur c = cur_of(key);
+
+	return cur_be32(&c);
+}
 bool cl_key_split(
     struct str key, uint32_t *table, uint16_t *slot, struct str *rest);
 /* In the slot field: the engine stores the keys of all slots in one order

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/adoption.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/entry_table.h"
@@ -35,7 +36,8 @@ cl_losses_are_valid(struct str marks)
 	return true;
 }
 
-bool
+/* Iterates over the placement's marks; *at starts at 0. */
+static bool
 cl_loss_next(const struct cl_catalog *c, const struct cl_placement *p,
     size_t *at, struct cl_loss *out)
 {
@@ -52,18 +54,11 @@ cl_loss_next(const struct cl_catalog *c, const struct cl_placement *p,
 bool
 cl_is_lost(const struct cl_placement *p, uint32_t id, uint16_t group)
 {
-	size_t n = p ? p->lost.len / MARK_BYTES : 0, low = 0, high = n;
+	size_t n = p ? p->lost.len / MARK_BYTES : 0, at;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (mark_at(p->lost, middle).id < id)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	for (; low < n && mark_at(p->lost, low).id == id; low++) {
-		uint16_t marked = mark_at(p->lost, low).group;
+	BISECT(at, n, mark_at(p->lost, at).id < id);
+	for (; at < n && mark_at(p->lost, at).id == id; at++) {
+		uint16_t marked = mark_at(p->lost, at).group;
 
 		if (marked == group || marked == CL_LOST_ANYWHERE ||
 		    group == CL_LOST_ANYWHERE)

@@ -21,9 +21,6 @@ struct cl_loss {
 };
 
 bool cl_losses_are_valid(struct str marks);
-/* Iterates over the placement's marks; *at starts at 0. */
-bool cl_loss_next(const struct cl_catalog *c, const struct cl_placement *p,
-    size_t *at, struct cl_loss *out);
 /* `p` may be NULL. */
 bool cl_is_lost(const struct cl_placement *p, uint32_t id, uint16_t group);
 /* Whether the id has any mark. */

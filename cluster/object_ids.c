@@ -1,6 +1,7 @@
 #include "cluster/object_ids.h"
 
 #include "base/mutate.h"
+#include "base/order.h"
 
 #define RANGE_BYTES 8u
 
@@ -26,19 +27,12 @@ cl_id_ranges_put(struct buf *ranges, struct cl_id_range r)
 bool
 cl_id_ranges_next(struct str ranges, uint32_t id, struct cl_id_range *out)
 {
-	size_t n = ranges.len / RANGE_BYTES, low = 0, high = n;
+	size_t n = ranges.len / RANGE_BYTES, at;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (range_at(ranges, middle).end <= id)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	if (low == n)
+	BISECT(at, n, range_at(ranges, at).end <= id);
+	if (at == n)
 		return false;
-	*out = range_at(ranges, low);
+	*out = range_at(ranges, at);
 	if (out->first < id)
 		out->first = id;
 	return true;

@@ -20,6 +20,12 @@ cl_index_oid(const struct cl_index *x)
 	return x->oid ? x->oid : x->id;
 }
 
+static inline uint32_t
+cl_foreign_oid(const struct cl_foreign *f)
+{
+	return f->oid ? f->oid : f->id;
+}
+
 /* The same, but a copy of REINDEX CONCURRENTLY gives its original's OID. */
 static inline uint32_t
 cl_index_original(const struct cl_index *x)

@@ -1,5 +1,6 @@
 #include "cluster/shape.h"
 
+#include "base/order.h"
 #include "cluster/loss.h"
 
 #define SLOT_BITS 15u
@@ -81,19 +82,12 @@ cl_group_of(uint16_t key_slot, uint32_t groups)
 uint16_t
 cl_group_position(const struct cl_placement *p, uint16_t group)
 {
-	uint32_t low = 0, high = p->n_slotless;
+	uint32_t at;
 
-	while (low < high) {
-		uint32_t at = (low + high) / 2;
-
-		if (p->slotless[at] == group)
-			return CL_NO_POSITION;
-		if (p->slotless[at] < group)
-			low = at + 1;
-		else
-			high = at;
-	}
-	return (uint16_t)(group - low);
+	BISECT(at, p->n_slotless, p->slotless[at] < group);
+	if (at < p->n_slotless && p->slotless[at] == group)
+		return CL_NO_POSITION;
+	return (uint16_t)(group - at);
 }
 
 uint16_t

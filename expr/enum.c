@@ -1,5 +1,6 @@
 #include "expr/enum.h"
 
+#include "base/order.h"
 #include "expr/array/array.h"
 #include "expr/func_int.h"
 #include "expr/type_impl.h"
@@ -90,20 +91,11 @@ by_name(const struct cl_type *t, struct str name)
 static const struct cl_label *
 by_rank(const struct cl_type *t, struct str rank)
 {
-	uint32_t low = 0, high = t ? t->n_labels : 0;
+	uint32_t n = t ? t->n_labels : 0, at;
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-		int r = str_cmp(t->labels[middle].rank, rank);
-
-		if (!r)
-			return &t->labels[middle];
-		if (r < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return NULL;
+	BISECT(at, n, str_cmp(t->labels[at].rank, rank) < 0);
+	return at < n && str_eq(t->labels[at].rank, rank) ? &t->labels[at]
+							  : NULL;
 }
 
 /* Empty if there is no such label. */

@@ -38,9 +38,6 @@ int ex_cmp(struct val x, struct val y);
 bool ex_has_order(uint32_t type);
 struct err *ex_too_deep(struct arena *a);
 
-/* Casts v, which may be NULL; 42846 if there is no such cast. */
-struct err *ex_cast_value(const struct ex_ctx *ctx, struct val v, uint32_t type,
-    int32_t typmod, enum ex_coercion c, struct val *out);
 /* A value that is not NULL as its type's cast to text has it: "true", where
  * the output function says "t". */
 struct err *ex_cast_text(

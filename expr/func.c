@@ -279,7 +279,7 @@ ex_call_missing(struct arena *a, const struct ex_call_form *c)
 	    "need to add explicit type casts.");
 }
 
-struct err *
+static struct err *
 ex_call_ambiguous(struct arena *a, const struct ex_call_form *c)
 {
 	return err_hint(ERR(a, ERRCODE_AMBIGUOUS_FUNCTION,

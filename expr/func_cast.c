@@ -87,7 +87,8 @@ ex_cast_text(const struct ex_ctx *ctx, struct val v, struct str *out)
 	return NULL;
 }
 
-struct err *
+/* Casts v, which may be NULL; 42846 if there is no such cast. */
+static struct err *
 ex_cast_value(const struct ex_ctx *ctx, struct val v, uint32_t type,
     int32_t typmod, enum ex_coercion c, struct val *out)
 {

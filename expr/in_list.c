@@ -1,5 +1,4 @@
 /* IN with a list of constants: how it comes about and how it is searched. */
-#include <stdlib.h>
 
 #include "base/guard.h"
 #include "cluster/msg.h"

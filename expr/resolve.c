@@ -22,7 +22,7 @@ ex_candidate_add(struct ex_candidates *c, const void *what)
 	return types;
 }
 
-bool
+static bool
 ex_can_coerce(uint32_t from, uint32_t to, enum ex_coercion c)
 {
 	const struct ex_func *f;

@@ -33,7 +33,6 @@ uint32_t *ex_candidate_add(struct ex_candidates *c, const void *what);
  * preferred types, the categories of unknown literals, and at last the guess
  * that unknowns are of the one known type. */
 enum ex_resolution ex_resolve(struct ex_candidates *c, const uint32_t *types);
-bool ex_can_coerce(uint32_t from, uint32_t to, enum ex_coercion c);
 bool ex_coerces_implicitly(
     struct ex_user_casts casts, uint32_t from, uint32_t to);
 /* As ex_common_type, with the casts of users. */
@@ -50,7 +49,6 @@ struct err *ex_choose_call(
     struct ex_candidates *list, const struct ex_call_form *c);
 
 struct err *ex_call_missing(struct arena *a, const struct ex_call_form *c);
-struct err *ex_call_ambiguous(struct arena *a, const struct ex_call_form *c);
 
 /* Counts the functions and aggregates with this full name and, unless `types`
  * is NULL, these argument types. *id is that of one of them. */

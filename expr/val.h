@@ -128,6 +128,20 @@ val_int(uint32_t type, int64_t i)
 	return (struct val){.type = type, .u.i = i};
 }
 
+/* A count or size as a bigint. */
+static inline struct val
+val_count(uint64_t n)
+{
+	return val_int(EX_INT8, (int64_t)n);
+}
+
+/* Whether the type is text or varchar, whose values have the same form. */
+static inline bool
+ex_is_plain_text(uint32_t type)
+{
+	return type == EX_TEXT || type == EX_VARCHAR;
+}
+
 static inline struct val
 val_double(uint32_t type, double d)
 {

@@ -27,7 +27,7 @@ st_serve_read(struct st_request *r, void *msg)
 	struct st_read_ask ask = {r->node, r->arena, m, r->frame.catalog,
 	    r->deadline_us, r->as,
 	    m->n_points &&
-		is_unreadable(r, st_key_table(m->points[0].key), m->intent)};
+		is_unreadable(r, cl_key_table(m->points[0].key), m->intent)};
 	struct cl_rows out;
 
 	TRY(st_read(&ask, &out));

@@ -1,13 +1,6 @@
 #include "wire/client.h"
 
 void
-wire_cstr_put(struct buf *b, struct str text)
-{
-	buf_str(b, text);
-	buf_u8(b, 0);
-}
-
-void
 wire_startup_put(struct buf *b, struct str user, struct str database,
     const char *const *settings)
 {
@@ -15,12 +8,12 @@ wire_startup_put(struct buf *b, struct str user, struct str database,
 
 	buf_be32(b, 0);
 	buf_be32(b, WIRE_PROTOCOL_3);
-	wire_cstr_put(b, STR("user"));
-	wire_cstr_put(b, user);
-	wire_cstr_put(b, STR("database"));
-	wire_cstr_put(b, database);
+	buf_terminated(b, STR("user"));
+	buf_terminated(b, user);
+	buf_terminated(b, STR("database"));
+	buf_terminated(b, database);
 	for (; *settings; settings++)
-		wire_cstr_put(b, str_c(*settings));
+		buf_terminated(b, str_c(*settings));
 	buf_u8(b, 0);
 	wire_end(b, at);
 }
@@ -39,7 +32,7 @@ wire_text_message_put(struct buf *b, char type, struct str text)
 {
 	size_t at = wire_begin(b, type);
 
-	wire_cstr_put(b, text);
+	buf_terminated(b, text);
 	wire_end(b, at);
 }
 

@@ -15,7 +15,6 @@ void wire_startup_put(struct buf *b, struct str user, struct str database,
 void wire_message_put(struct buf *b, char type, struct str body);
 /* The body is one string. */
 void wire_text_message_put(struct buf *b, char type, struct str text);
-void wire_cstr_put(struct buf *b, struct str text);
 
 /* ---- from the server ---- */
 

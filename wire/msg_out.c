@@ -49,13 +49,6 @@ put_cstr(struct buf *b, const char *s)
 	buf_put(b, s, strlen(s) + 1);
 }
 
-static void
-put_cview(struct buf *b, struct str s)
-{
-	buf_str(b, s);
-	buf_u8(b, 0);
-}
-
 /* A message without a body. */
 static void
 bare(struct buf *b, char type)
@@ -119,7 +112,7 @@ wire_negotiate(struct buf *b, const struct str *unknown, size_t n)
 	buf_be32(b, WIRE_PROTOCOL_3);
 	buf_be32(b, (uint32_t)n);
 	for (size_t i = 0; i < n; i++)
-		put_cview(b, unknown[i]);
+		buf_terminated(b, unknown[i]);
 	wire_end(b, at);
 }
 
@@ -220,7 +213,7 @@ wire_row_description(struct buf *b, const struct wire_column *cols, uint32_t n)
 	for (uint32_t i = 0; i < n; i++) {
 		const struct wire_column *c = &cols[i];
 
-		put_cview(b, c->name);
+		buf_terminated(b, c->name);
 		buf_be32(b, c->table);
 		buf_be16(b, (uint16_t)c->attnum);
 		buf_be32(b, c->type);

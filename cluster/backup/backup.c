@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/backup/blocks_int.h"
 #include "cluster/backup/merge_int.h"
 #include "cluster/backup/writer_int.h"
@@ -220,20 +221,13 @@ struct err *
 cl_backup_put(
     struct cl_backup *b, struct arena *a, struct str key, struct str value)
 {
-	uint32_t low = 0, high = b->n;
+	uint32_t at;
 	struct cl_backup_stream *s;
 
-	while (low < high) {
-		uint32_t middle = (low + high) / 2;
-
-		if (cl_key_cmp(buf_view(&b->streams[middle]->last), key) < 0)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	if (low >= CL_BACKUP_RUNS_MAX)
-		low = CL_BACKUP_RUNS_MAX - 1;
-	s = low < b->n ? b->streams[low] : cl_backup_stream(b);
+	BISECT(at, b->n, cl_key_cmp(buf_view(&b->streams[at]->last), key) >= 0);
+	if (at >= CL_BACKUP_RUNS_MAX)
+		at = CL_BACKUP_RUNS_MAX - 1;
+	s = at < b->n ? b->streams[at] : cl_backup_stream(b);
 	buf_set(&s->last, key);
 	return cl_backup_add(s, a, key, value);
 }

@@ -3,7 +3,6 @@
 #include <fnmatch.h>
 #include <inttypes.h>
 
-#include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/backup/writer_int.h"
 

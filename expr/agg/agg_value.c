@@ -3,7 +3,6 @@
  */
 #include "expr/agg/agg_int.h"
 #include "expr/scalar/system_types.h"
-#include "expr/type_impl.h"
 
 /* ---- min and max ---- */
 

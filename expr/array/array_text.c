@@ -4,7 +4,6 @@
 #include "base/guard.h"
 #include "expr/array/array_int.h"
 #include "expr/geometry/shape.h"
-#include "expr/type_impl.h"
 
 /* ---- input ---- */
 

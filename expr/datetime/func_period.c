@@ -1,6 +1,5 @@
 /* Functions over periods of time: OVERLAPS, date_bin and the sleeps. */
 #include "expr/datetime/datetime_int.h"
-#include "expr/datetime/datetime_text.h"
 #include "expr/datetime/infinity.h"
 
 #define FN_PG_SLEEP 2626

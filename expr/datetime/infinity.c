@@ -12,7 +12,11 @@ dt_infinity_check(struct arena *a)
 	    a, CL_FEATURE_INFINITE_INTERVALS, "an infinite interval");
 }
 
-int
+/* Returns the sign of the infinity that PostgreSQL 17 represents by these
+ * fields, or 0. Always 0 below the feature level. From that level on, no
+ * statement makes such a finite interval, which the binary format could not
+ * tell from the infinity. */
+static int
 dt_extreme_fields(struct ex_interval iv)
 {
 	int sign = (iv.us == INT64_MAX && iv.days == INT32_MAX) -

@@ -45,11 +45,6 @@ dt_interval_fields(struct ex_interval iv)
 	return iv;
 }
 
-/* Returns the sign of the infinity that PostgreSQL 17 represents by these
- * fields, or 0. Always 0 below the feature level. From that level on, no
- * statement makes such a finite interval, which the binary format could not
- * tell from the infinity. */
-int dt_extreme_fields(struct ex_interval iv);
 /* The interval that a client means by the fields. */
 struct ex_interval dt_interval_given(struct ex_interval iv);
 /* The interval with computed fields; 22008 if they are extreme. */

@@ -1,5 +1,6 @@
 /* Reading TZif files (RFC 8536) and looking up the period of a moment. */
 #include "expr/datetime/zone_rules.h"
+#include "base/order.h"
 
 #define PERIODS_MAX 256
 #define OFFSET_MAX  (26 * 3600)
@@ -129,17 +130,10 @@ dt_rules_parse(struct arena *a, struct str bytes, struct dt_rules *out)
 static uint32_t
 transitions_until(const struct dt_rules *r, int64_t t)
 {
-	uint32_t lo = 0, hi = r->n_times;
+	uint32_t at;
 
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (r->times[mid] <= t)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	BISECT(at, r->n_times, r->times[at] <= t);
+	return at;
 }
 
 const struct dt_period *

@@ -185,7 +185,6 @@ struct ts_matcher {
 };
 void ex_ts_matcher_init(
     struct ts_matcher *m, const struct ex_ctx *ctx, struct str query);
-struct err *ex_ts_test(struct ts_matcher *m, bool *out);
 struct err *ex_ts_match(
     const struct ex_ctx *ctx, struct str vector, struct str query, bool *out);
 

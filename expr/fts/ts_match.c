@@ -117,7 +117,7 @@ step(struct ts_matcher *m, uint32_t i, struct ts_hits *top, bool positions)
 	return top;
 }
 
-struct err *
+static struct err *
 ex_ts_test(struct ts_matcher *m, bool *out)
 {
 	struct ts_hits *top = m->stack;

@@ -29,13 +29,6 @@ take_word(struct arena *a, struct cur *c, const char *type, struct str *word)
 	return ex_check_utf8(a, *word);
 }
 
-static void
-put_word(struct buf *b, struct str word)
-{
-	buf_str(b, word);
-	buf_u8(b, 0);
-}
-
 /* ---- tsvector ---- */
 
 static struct err *
@@ -97,7 +90,7 @@ vector_send(struct buf *b, struct val value)
 
 	buf_be32(b, v.n);
 	for (const struct ts_lexeme *l = v.lexemes; l < v.lexemes + v.n; l++) {
-		put_word(b, l->word);
+		buf_terminated(b, l->word);
 		buf_be16(b, (uint16_t)l->n);
 		buf_put(b, l->positions, 2 * (size_t)l->n);
 	}
@@ -115,7 +108,7 @@ vector_order(struct buf *b, struct str bytes)
 	buf_be32(b, v.n);
 	for (const struct ts_lexeme *l = v.lexemes; l < v.lexemes + v.n; l++) {
 		buf_u8(b, !l->n);
-		put_word(b, l->word);
+		buf_terminated(b, l->word);
 		buf_be16(b, (uint16_t)~l->n);
 		for (uint32_t i = 0; i < l->n; i++) {
 			uint32_t p = ts_position_at(l, i);
@@ -209,7 +202,7 @@ query_send(struct buf *b, struct val v)
 			buf_u8(b, WIRE_OPERAND);
 			buf_u8(b, node->weights);
 			buf_u8(b, node->prefix);
-			put_word(b, node->word);
+			buf_terminated(b, node->word);
 			continue;
 		}
 		buf_u8(b, WIRE_OPERATOR);
@@ -241,7 +234,7 @@ operand_order(struct buf *b, struct str word)
 {
 	buf_u8(b, TS_PHRASE);
 	buf_be32(b, ex_ts_checksum(word) ^ INT32_MAX);
-	put_word(b, word);
+	buf_terminated(b, word);
 }
 
 /* Shorter queries come first. Then each operator counts before its operands,

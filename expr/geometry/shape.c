@@ -159,7 +159,7 @@ ex_shape_area(const struct ex_shape_view *s)
 			 ex_minus(r.high.y, r.low.y));
 }
 
-bool
+static bool
 ex_shape_is_finite(const struct ex_shape_view *s)
 {
 	for (uint32_t i = 0; i < s->n; i++) {

@@ -66,7 +66,6 @@ struct ex_rect ex_shape_bounds(const struct ex_shape_view *s);
 struct ex_point ex_shape_center(const struct ex_shape_view *s);
 /* Takes a box or a circle. */
 double ex_shape_area(const struct ex_shape_view *s);
-bool ex_shape_is_finite(const struct ex_shape_view *s);
 /* Returns a rectangle that covers the value in spite of rounding errors: the
  * whole plane if any of its numbers is infinite or NaN. Indexes store it. */
 struct ex_rect ex_shape_envelope(struct val v);

@@ -2,8 +2,6 @@
 
 #include "base/order.h"
 
-#include <stdlib.h>
-
 #include "base/guard.h"
 #include "expr/array/array.h"
 #include "expr/extension/extension.h"

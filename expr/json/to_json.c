@@ -4,7 +4,6 @@
 #include "base/ascii.h"
 #include "expr/array/array.h"
 #include "expr/extension/extension.h"
-#include "expr/func_int.h"
 #include "expr/json/json_int.h"
 #include "expr/record/layout.h"
 #include "expr/record/record.h"

@@ -1,6 +1,5 @@
 #include "expr/pushdown/step.h"
 
-#include "cluster/catalog.h"
 #include "cluster/msg.h"
 #include "expr/pushdown/trust.h"
 #include "expr/scalar/integer.h"

@@ -297,7 +297,8 @@ starts_with(struct str layout, char c)
 	return layout.len && layout.p[0] == c;
 }
 
-struct str
+/* Takes the first item off a layout, and returns it. */
+static struct str
 ex_layout_next(struct str *layout)
 {
 	struct str item = str_of(layout->p, 0);

@@ -31,8 +31,6 @@
 #define EX_LAYOUT_LOCALE     'l' /* a name in the locale's order */
 #define EX_LAYOUT_OPEN       '(' /* a record: its items follow, and then ... */
 #define EX_LAYOUT_CLOSE      ')' /* ... this */
-/* Takes the first item off a layout, and returns it. */
-struct str ex_layout_next(struct str *layout);
 
 /* Returns the expression for the key of e. */
 struct expr *ex_order_key_of(

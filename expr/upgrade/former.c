@@ -4,7 +4,6 @@
 #include "cluster/level.h"
 #include "cluster/options.h"
 #include "expr/cast_int.h"
-#include "expr/func_int.h"
 #include "expr/json/jsonpath.h"
 #include "expr/level.h"
 #include "expr/upgrade/compat.h"

@@ -395,8 +395,8 @@ gw_admin_run(struct gw_admin_client *c, struct str sql,
 	r.extended = true;
 	r.param_types = NEW_N(c->arena, uint32_t, n_params);
 	at = wire_begin(&c->out, WIRE_PARSE);
-	wire_cstr_put(&c->out, STR(""));
-	wire_cstr_put(&c->out, sql);
+	buf_terminated(&c->out, STR(""));
+	buf_terminated(&c->out, sql);
 	buf_be16(&c->out, 0);
 	wire_end(&c->out, at);
 	wire_text_message_put(&c->out, WIRE_DESCRIBE, STR("S"));

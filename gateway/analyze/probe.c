@@ -3,7 +3,6 @@
  * its loop, which tells a busy node from an unavailable one. */
 #include "gateway/analyze/analyze_int.h"
 
-#include "cluster/oid.h"
 #include "gateway/worker/latency.h"
 
 #define ANSWER_US 400000u

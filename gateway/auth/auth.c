@@ -141,7 +141,8 @@ warn_of_rules(struct arena *a, const char *path, const struct gw_hba *hba)
 	}
 }
 
-struct err *
+/* Reads the files again. After an error the old rules stay in effect. */
+static struct err *
 gw_auth_reload(struct gw_auth *auth, struct arena *a)
 {
 	struct arena *own;

@@ -44,8 +44,6 @@ struct gw_rules {
 /* Why the rule cannot be loaded with these settings, or NULL. */
 const char *gw_auth_rule_error(
     const struct gw_auth_conf *c, const struct gw_hba_rule *r);
-/* Reads the files again. After an error the old rules stay in effect. */
-struct err *gw_auth_reload(struct gw_auth *auth, struct arena *a);
 /* The wall clock at the end of the last reload of the process; 0: none yet. */
 uint64_t gw_auth_reloaded_us(struct gw_auth *auth);
 /* The rules in effect, which stay valid until `a` is reset or freed. Returns

@@ -4,7 +4,6 @@
 #include "base/log_text.h"
 #include "base/metrics.h"
 #include "gateway/kv/snapshot.h"
-#include "gateway/worker/worker.h"
 #include "sql/parse/redact.h"
 
 #define LISTED_US (24 * 3600ull * 1000000) /* after the end */

@@ -10,7 +10,6 @@
 #include "gateway/backup/pace.h"
 #include "gateway/backup/pages.h"
 #include "gateway/system/skaidb/counts.h"
-#include "gateway/worker/worker.h"
 #include "sql/print/print.h"
 
 /* Counts serve only to show progress, and to find the large tables. */

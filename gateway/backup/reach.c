@@ -3,7 +3,6 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "gateway/kv/snapshot.h"
-#include "gateway/worker/worker.h"
 
 #define PROBE_US 2000000u
 /* Probes run side by side, but the job takes their replies in turn. */

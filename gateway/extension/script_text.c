@@ -37,21 +37,6 @@ names_c(struct str sql, struct sql_token t)
 	return str_ieq(name, STR("c")) || str_ieq(name, STR("internal"));
 }
 
-/* `t` is the first token of a statement. */
-static bool
-creates_routine(struct sql_lexer ahead, struct sql_token t)
-{
-	if (!sql_token_is_word(ahead.text, t, "create"))
-		return false;
-	t = sql_lex_next(&ahead);
-	if (sql_token_is_word(ahead.text, t, "or")) {
-		(void)sql_lex_next(&ahead);
-		t = sql_lex_next(&ahead);
-	}
-	return sql_token_is_word(ahead.text, t, "function") ||
-	       sql_token_is_word(ahead.text, t, "procedure");
-}
-
 bool
 gw_script_needs_c(struct str sql)
 {
@@ -66,7 +51,7 @@ gw_script_needs_c(struct str sql)
 		if (first && sql_token_is_word(sql, t, "load"))
 			return true;
 		if (first) {
-			routine = creates_routine(x, t);
+			routine = sql_creates_routine(x, t);
 			depth = 0;
 		}
 		depth += sql_token_is_char(sql, t, '(') -

@@ -1,7 +1,6 @@
 #include "gateway/kv/committed.h"
 
 #include "gateway/kv/snapshot.h"
-#include "gateway/worker/worker.h"
 
 #define ROWS_PER_BREATH 256u
 

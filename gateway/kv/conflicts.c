@@ -7,7 +7,6 @@
 #include "gateway/kv/source_int.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/retry.h"
-#include "gateway/worker/worker.h"
 
 /* Of all requests that are in flight together. */
 #define ROUND_KEYS  4096u

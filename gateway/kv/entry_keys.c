@@ -11,7 +11,6 @@
 #include "expr/index_libraries.h"
 #include "expr/table.h"
 #include "gateway/kv/snapshot.h"
-#include "gateway/worker/worker.h"
 
 /* More ranges probably have too many entries to list at the gateway. */
 #define RANGES_FEW 64u

@@ -10,7 +10,6 @@
 #include "gateway/kv/source_large.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/worker/route.h"
-#include "gateway/worker/worker.h"
 
 /* A statement restarts rather than read more of a row's history. */
 #define UPDATES_MAX 64u

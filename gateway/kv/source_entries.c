@@ -1,7 +1,5 @@
 #include "gateway/kv/source_entries.h"
 
-#include <stdlib.h>
-
 #include "base/mutate.h"
 #include "base/order.h"
 #include "base/probe.h"

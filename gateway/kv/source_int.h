@@ -60,10 +60,6 @@ struct err *gw_source_fresh(
  * statement was planned: rows that were written after that lack its value. */
 struct err *gw_source_columns_there(
     struct gw_source *src, struct arena *a, const struct sql_read *what);
-/* The row of a write as nodes keep it, empty for DELETE; 54000 when it, or its
- * key, is too large. */
-struct err *gw_source_encode(struct gw_source *src, struct arena *a,
-    const struct sql_write *w, struct str *value);
 /* The same for a write buffer, whose rows may have large values in them. */
 struct err *gw_source_encode_large(struct gw_source *src, struct arena *a,
     const struct sql_write *w, struct str *value);

@@ -8,7 +8,6 @@
 #include "base/mutate.h"
 #include "cluster/scan_hints.h"
 #include "gateway/kv/scan_int.h"
-#include "gateway/worker/worker.h"
 
 /* With a higher limit, reading ahead gains more than it wastes. */
 #define LIMIT_MAX 4096u

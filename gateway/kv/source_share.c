@@ -9,7 +9,6 @@
 #include "cluster/shape.h"
 #include "expr/table.h"
 #include "gateway/kv/scan_int.h"
-#include "gateway/worker/worker.h"
 
 /* The first page of a scan that will probably stop early. */
 #define FEW_PAGE_BYTES 2048u

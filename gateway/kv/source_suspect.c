@@ -4,7 +4,6 @@
 #include "base/mutate.h"
 #include "cluster/scan_hints.h"
 #include "gateway/kv/propose.h"
-#include "gateway/worker/worker.h"
 
 /* A feed stays suspect for as many rows as a lost page is likely to cover. */
 #define SUSPECT_ROWS       450000u

@@ -7,7 +7,6 @@
 #include "cluster/scan_hints.h"
 #include "gateway/kv/scan_int.h"
 #include "gateway/worker/catalog.h"
-#include "gateway/worker/worker.h"
 
 /* The most that a node puts into a page. */
 #define PAGE_BYTES (768u << 10)

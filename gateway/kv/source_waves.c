@@ -8,7 +8,6 @@
 #include "cluster/chunk.h"
 #include "expr/key_prefix.h"
 #include "gateway/kv/scan_int.h"
-#include "gateway/worker/worker.h"
 
 /* A scan that may stop early begins with so many waves of one run, since a page
  * may cross a bound. Then they grow, in case the filter rejects most rows. */

@@ -37,7 +37,9 @@ encode(struct arena *a, const struct sql_write *w, size_t row_max,
 	return NULL;
 }
 
-struct err *
+/* The row of a write as nodes keep it, empty for DELETE; 54000 when it, or its
+ * key, is too large. */
+static struct err *
 gw_source_encode(struct gw_source *src, struct arena *a,
     const struct sql_write *w, struct str *value)
 {

@@ -11,7 +11,6 @@
 #include "gateway/kv/propose.h"
 #include "gateway/kv/source.h"
 #include "gateway/lock/objlocks.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/worker/renewal.h"
 #include "gateway/worker/retry.h"
 

@@ -2,7 +2,6 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
-#include "cluster/hierarchy.h"
 #include "cluster/leases.h"
 #include "cluster/oid.h"
 #include "gateway/lock/objlocks.h"

@@ -287,8 +287,6 @@ struct err *gw_pl_merge_former(struct pl_frame *f, struct arena *a, uint32_t i,
 
 /* Rows that may be many: they go to disk beyond the spill limit. */
 struct pl_rows gw_pl_rows(const struct gw_session *s, struct arena *a);
-struct err *gw_pl_rows_add(
-    struct pl_rows *r, struct arena *a, const struct val *vals, uint32_t n);
 struct ex_shape gw_pl_shape(struct arena *a, const struct gw_plan *plan);
 /* Returns the domain of each result column, or NULL if none has one. */
 const uint32_t *gw_pl_domains(struct arena *a, const struct gw_plan *plan);
@@ -368,8 +366,6 @@ void gw_pl_walk_end(
 
 /* ---- pl_context.c ---- */
 
-/* Appends a line to the error's CONTEXT. */
-struct err *gw_pl_context(struct err *e, const char *line);
 /* These append the frame's line unless the error, which may be NULL, has it.
  * `s` may be NULL and `line` 0. */
 struct err *gw_pl_at(
@@ -380,8 +376,6 @@ struct err *gw_pl_in_sql(struct err *e, struct pl_running sql);
 /* The call stack from f outward. `innermost`, if given, replaces f's line. */
 const char *gw_pl_stack(
     const struct pl_frame *f, struct arena *a, const char *innermost);
-/* "pg_temp.name(integer,text)", with the input types. */
-const char *gw_pl_signature(struct arena *a, const struct pl_function *fn);
 
 /* ---- pl_raise.c ---- */
 
@@ -413,8 +407,6 @@ struct err *gw_pl_trigger_variables(struct pl_frame *f, struct arena *a);
 
 /* ---- pl_result.c ---- */
 
-struct ex_shape gw_pl_output_shape(
-    struct arena *a, const struct cl_catalog *c, const struct pl_function *fn);
 /* Adds the value of RETURN or RETURN NEXT to the results: `sql`, or the OUT
  * arguments if it is NULL. */
 struct err *gw_pl_return(

@@ -2,7 +2,8 @@
 #include "expr/func.h"
 #include "gateway/plpgsql/frame.h"
 
-struct err *
+/* Appends a line to the error's CONTEXT. */
+static struct err *
 gw_pl_context(struct err *e, const char *line)
 {
 	return e->context ? err_context(e, "%s\n%s", e->context, line)
@@ -35,7 +36,8 @@ signature(struct arena *a, struct str schema, const struct pl_function *fn)
 	return buf_cstr(&b);
 }
 
-const char *
+/* "pg_temp.name(integer,text)", with the input types. */
+static const char *
 gw_pl_signature(struct arena *a, const struct pl_function *fn)
 {
 	return signature(a, STR("pg_temp"), fn);

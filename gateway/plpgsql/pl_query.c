@@ -25,7 +25,7 @@ gw_pl_rows(const struct gw_session *s, struct arena *a)
 	return r;
 }
 
-struct err *
+static struct err *
 gw_pl_rows_add(
     struct pl_rows *r, struct arena *a, const struct val *vals, uint32_t n)
 {

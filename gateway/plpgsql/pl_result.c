@@ -4,7 +4,7 @@
 #include "gateway/plpgsql/frame.h"
 #include "sql/bind/user_type.h"
 
-struct ex_shape
+static struct ex_shape
 gw_pl_output_shape(
     struct arena *a, const struct cl_catalog *c, const struct pl_function *fn)
 {

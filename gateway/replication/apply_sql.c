@@ -2,7 +2,6 @@
  * one row as single values, and several rows as one array for each column.
  * Where a user's cast would take the place of a type's input function, rows are
  * applied singly, with untyped parameters in text format. */
-#include "expr/type.h"
 #include "gateway/replication/apply_int.h"
 
 #define STATEMENTS_MAX 1000u /* that stay prepared */
@@ -201,8 +200,8 @@ prepare(struct gw_apply *x, const struct statement *s)
 	    arena_printf(x->statements_arena, "s%zu", map_count(x->statements));
 	map_put(x->statements, buf_view(&s->sql), name);
 	at = wire_begin(out, WIRE_PARSE);
-	wire_cstr_put(out, str_c(name));
-	wire_cstr_put(out, buf_view(&s->sql));
+	buf_terminated(out, str_c(name));
+	buf_terminated(out, buf_view(&s->sql));
 	buf_be16(out, (uint16_t)typed);
 	for (uint32_t i = 0; i < typed; i++)
 		buf_be32(out, s->n_rows > 1 ? EX_TEXT_ARRAY : EX_TEXT);
@@ -228,8 +227,8 @@ put_execution(struct gw_apply *x, const struct statement *s)
 	struct buf *out = &x->local->out;
 	size_t at = wire_begin(out, WIRE_BIND);
 
-	wire_cstr_put(out, STR(""));
-	wire_cstr_put(out, str_c(name));
+	buf_terminated(out, STR(""));
+	buf_terminated(out, str_c(name));
 	buf_be16(out, 1); /* one format for all parameters: */
 	buf_be16(out, !s->table->has_text_casts); /* binary */
 	buf_be16(out, (uint16_t)s->n_params);

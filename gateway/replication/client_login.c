@@ -60,7 +60,7 @@ begin_scram(struct login *x, struct cur mechanisms)
 	world_random(x->client->worker->world, nonce, sizeof nonce);
 	first = wire_scram_begin(&x->scram, x->arena, nonce);
 	at = wire_begin(out, WIRE_PASSWORD);
-	wire_cstr_put(out, name);
+	buf_terminated(out, name);
 	buf_be32(out, (uint32_t)first.len);
 	buf_str(out, first);
 	wire_end(out, at);

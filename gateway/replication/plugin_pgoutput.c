@@ -107,7 +107,7 @@ send_message(struct gw_output *o, struct buf *b)
 static void
 put_name(const struct gw_output *o, struct buf *b, struct str name)
 {
-	wire_cstr_put(b, ex_charset_encode_lossy(b->arena, o->charset, name));
+	buf_terminated(b, ex_charset_encode_lossy(b->arena, o->charset, name));
 }
 
 static bool

@@ -19,7 +19,6 @@
 #include "gateway/session/activity.h"
 #include "gateway/session/context.h"
 #include "gateway/txn/stream.h"
-#include "gateway/worker/view.h"
 
 /* Until then every node has heard of a new slot, or keeps all history. */
 #define CREATION_HOLD_US 60000000u

@@ -6,7 +6,6 @@
 #include "gateway/session/internal.h"
 #include "gateway/session/layout.h"
 #include "gateway/session/misprediction.h"
-#include "gateway/session/nested.h"
 #include "gateway/session/speculate.h"
 #include "sql/ast/ast_trigger.h"
 #include "sql/bind/version.h"

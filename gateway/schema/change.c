@@ -1,6 +1,5 @@
 /* The loop that every catalog change runs in: decide, wait for what is in the
  * way, propose, and decide again if another change came first. */
-#include "base/fiber.h"
 #include "base/mutate.h"
 #include "gateway/kv/propose.h"
 #include "gateway/lock/registration.h"

@@ -6,7 +6,6 @@
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/publication.h"
-#include "sql/bind/column_use.h"
 #include "sql/bind/view.h"
 #include "sql/define/definition.h"
 #include "sql/partition/tree.h"

@@ -1,6 +1,5 @@
 #include "gateway/schema/event_log.h"
 
-#include "base/map.h"
 #include "base/utf8.h"
 #include "cluster/catalog_kind.h"
 #include "gateway/schema/pending_int.h"

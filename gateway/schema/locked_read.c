@@ -6,7 +6,6 @@
 #include "cluster/row.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_versions.h"
-#include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending_int.h"

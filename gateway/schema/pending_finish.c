@@ -4,7 +4,6 @@
 #include "base/mutate.h"
 #include "cluster/journal.h"
 #include "cluster/stored_task.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/txn/capture.h"

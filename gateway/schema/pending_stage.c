@@ -2,7 +2,6 @@
  * the stored catalog. */
 #include "base/mutate.h"
 #include "gateway/lock/rowlocks.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/schema/empty.h"
 #include "gateway/schema/event_log.h"
 #include "gateway/schema/pending_change.h"

@@ -4,7 +4,6 @@
 #include "cluster/carriers.h"
 #include "cluster/transfer.h"
 #include "cluster/zones.h"
-#include "expr/type.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/worker/worker.h"
 

@@ -1,6 +1,5 @@
 #include "gateway/schema/role_users.h"
 
-#include "cluster/oid.h"
 #include "cluster/pending.h"
 #include "cluster/roles.h"
 #include "gateway/schema/pending.h"

@@ -3,7 +3,6 @@
  * all workers until none has a user. In between it waits at the nodes, where
  * the workers register their users, and so takes part in deadlock detection. */
 #include "base/mutate.h"
-#include "cluster/oid.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"

@@ -1,6 +1,5 @@
 #include "gateway/session/cached_roles.h"
 
-#include "cluster/roles.h"
 #include "gateway/relay/outage.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/login.h"

@@ -2,7 +2,6 @@
 
 #include <openssl/evp.h>
 
-#include "base/buf.h"
 #include "base/verifier.h"
 
 #define FORMAT    1u

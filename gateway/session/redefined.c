@@ -1,6 +1,5 @@
 #include "gateway/session/redefined.h"
 
-#include "gateway/session/nested.h"
 #include "gateway/session/session_int.h"
 #include "sql/exec/modify/adopt.h"
 

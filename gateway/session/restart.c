@@ -8,7 +8,6 @@
 #include "gateway/session/descriptors.h"
 #include "gateway/session/misprediction.h"
 #include "gateway/session/txn/txn_nested.h"
-#include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/conflict.h"
 #include "gateway/worker/view.h"
 #include "sql/constraint/vanished.h"

@@ -109,7 +109,8 @@ query_id_of(const struct sql_stmt *stmt)
 	return id ? id : 1;
 }
 
-uint64_t
+/* Statements that differ only in their constants have the same id. */
+static uint64_t
 gw_statement_query_id(struct gw_statement *st)
 {
 	if (!st->query_id)

@@ -23,8 +23,6 @@ enum gw_statements_detail {
 /* Lives in the world's arena. */
 struct gw_statement_stats *gw_statement_stats_new(struct world *w);
 struct gw_statement;
-/* Statements that differ only in their constants have the same id. */
-uint64_t gw_statement_query_id(struct gw_statement *st);
 /* Counts one successful run of a statement, if the session's parameters ask for
  * that. Does not wait. */
 void gw_statement_stats_count(

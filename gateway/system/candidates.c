@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "gateway/schema/checks.h"
@@ -52,14 +53,8 @@ order_ids(const void *x, const void *y)
 static struct gw_candidates
 sorted(struct gw_candidates list)
 {
-	uint32_t n = 0;
-
-	if (list.n)
-		qsort(list.items, list.n, sizeof *list.items, order_ids);
-	for (uint32_t i = 0; i < list.n; i++)
-		if (!n || list.items[n - 1] != list.items[i])
-			list.items[n++] = list.items[i];
-	list.n = n;
+	list.n = (uint32_t)order_distinct(
+	    list.items, list.n, sizeof *list.items, order_ids);
 	return list;
 }
 

@@ -2,6 +2,7 @@
  * written before main and then only read. */
 #include <stdlib.h>
 
+#include "base/order.h"
 #include "gateway/session/context.h"
 #include "gateway/system/postgres_17.h"
 #include "gateway/system/relation.h"
@@ -215,20 +216,12 @@ gw_system_by_oid(uint32_t oid)
 const struct gw_system *
 gw_system_by_name(uint32_t schema, struct str name)
 {
-	size_t low = 0, high = n_systems;
+	size_t at;
 
-	while (low < high) {
-		size_t middle = (low + high) / 2;
-		int c = order_name(by_name[middle], schema, name);
-
-		if (c == 0)
-			return by_name[middle];
-		if (c < 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return NULL;
+	BISECT(at, n_systems, order_name(by_name[at], schema, name) < 0);
+	return at < n_systems && !order_name(by_name[at], schema, name)
+		   ? by_name[at]
+		   : NULL;
 }
 
 const struct gw_system *

@@ -10,7 +10,6 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/txn/exclusion.h"
 #include "gateway/txn/new_parent.h"
-#include "gateway/worker/worker.h"
 
 /* A statement with more keys gains little from saving a few requests. */
 #define KEYS_MAX  256u

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
+#include "cluster/key.h"
 #include "expr/table.h"
 #include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/commit_path.h"
@@ -740,21 +741,13 @@ gw_commit_transact(const struct gw_stmt *s, struct arena *a,
 	    .unknown_sqlstate = unknown_sqlstate};
 }
 
-static uint32_t
-table_of_key(struct str key)
-{
-	struct cur at = cur_of(key);
-
-	return cur_be32(&at);
-}
-
 /* The writes of one table are consecutive. */
 static void
 count_writes(struct gw_stmt *s, const struct gw_part *m)
 {
 	s->applied += m->n_writes;
 	for (uint32_t from = 0, to; from < m->n_writes; from = to) {
-		uint32_t table = table_of_key(m->writes[from].key);
+		uint32_t table = cl_key_table(m->writes[from].key);
 
 		for (to = from + 1; to < m->n_writes; to++)
 			if (memcmp(m->writes[to].key.p, m->writes[from].key.p,

@@ -2,7 +2,6 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
-#include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
@@ -59,12 +58,6 @@ gw_fence_new(struct gw_stmt *s, struct arena *a, const struct ex_env *ex,
 
 /* ---- disabled foreign keys ---- */
 
-static uint32_t
-oid_of(const struct cl_foreign *def)
-{
-	return def->oid ? def->oid : def->id;
-}
-
 static bool
 was_off(const struct gw_row_change *c, const struct cl_foreign *def)
 {
@@ -72,7 +65,7 @@ was_off(const struct gw_row_change *c, const struct cl_foreign *def)
 		const struct gw_key_off *last =
 		    &gw_overlay_keys_off(c->table->owner)->sets[set - 1];
 
-		if (last->oid == oid_of(def))
+		if (last->oid == cl_foreign_oid(def))
 			return true;
 		set = last->rest;
 	}
@@ -88,14 +81,14 @@ note_off(struct gw_row_change *c, const struct cl_foreign *def)
 
 	if (was_off(c, def))
 		return;
-	while (set && (all->sets[set - 1].oid != oid_of(def) ||
+	while (set && (all->sets[set - 1].oid != cl_foreign_oid(def) ||
 			  all->sets[set - 1].rest != c->keys_off))
 		set--;
 	if (!set && all->n < UINT16_MAX) {
 		all->sets = arena_more(gw_overlay_arena(c->table->owner),
 		    all->sets, all->n, &all->cap, sizeof *all->sets);
 		all->sets[all->n] =
-		    (struct gw_key_off){oid_of(def), c->keys_off};
+		    (struct gw_key_off){cl_foreign_oid(def), c->keys_off};
 		set = ++all->n;
 	}
 	if (set)

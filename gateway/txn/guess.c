@@ -8,7 +8,6 @@
 #include "gateway/kv/source_int.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/txn/ahead.h"
-#include "gateway/worker/worker.h"
 #include "sql/access/usage.h"
 
 /* These limit the size of a request, and the work that may be wasted. */

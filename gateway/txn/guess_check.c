@@ -10,7 +10,6 @@
 #include "gateway/kv/source_entries.h"
 #include "gateway/kv/source_large.h"
 #include "gateway/lock/rowlocks.h"
-#include "gateway/worker/worker.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,5 @@
 #include "gateway/txn/nested_ddl.h"
 
-#include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"

@@ -13,7 +13,6 @@
 #include "gateway/txn/overlay_read.h"
 #include "gateway/txn/series_view.h"
 #include "gateway/worker/view.h"
-#include "gateway/worker/worker.h"
 #include "sql/bind/compatibility.h"
 
 struct getting {

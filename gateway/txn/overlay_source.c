@@ -26,7 +26,6 @@
 #include "gateway/txn/series_view.h"
 #include "gateway/txn/truncated.h"
 #include "gateway/worker/view.h"
-#include "gateway/worker/worker.h"
 #include "sql/plan/plan_tid.h"
 
 /* Nodes run programs over a table with at most so many uncommitted writes. */

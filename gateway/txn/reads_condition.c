@@ -8,7 +8,6 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/txn/reads_int.h"
 #include "gateway/worker/router.h"
-#include "gateway/worker/worker.h"
 
 struct listing {
 	struct arena *arena;

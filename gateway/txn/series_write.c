@@ -9,7 +9,6 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/txn/series_view.h"
-#include "gateway/worker/worker.h"
 
 #define BUFFER_BYTES (16u << 20)
 #define BLOCK_MIN    64u

@@ -3,7 +3,6 @@
 #include "base/mutate.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
-#include "gateway/kv/snapshot.h"
 #include "gateway/lock/uses.h"
 #include "gateway/txn/reads_schema.h"
 

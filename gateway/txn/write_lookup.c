@@ -5,7 +5,6 @@
 #include "cluster/row.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/rowlocks.h"
-#include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
 #include "gateway/lock/writers.h"
 #include "gateway/txn/conflict.h"
@@ -13,7 +12,6 @@
 #include "gateway/txn/guess.h"
 #include "gateway/txn/later_index.h"
 #include "gateway/txn/new_parent.h"
-#include "gateway/worker/worker.h"
 #include "sql/constraint/lock_order.h"
 #include "sql/constraint/unique.h"
 

@@ -7,7 +7,6 @@
 
 #include "base/fiber.h"
 #include "base/log.h"
-#include "cluster/zones.h"
 #include "gateway/worker/pin.h"
 #include "gateway/worker/worker.h"
 

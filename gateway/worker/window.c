@@ -5,7 +5,9 @@
 
 #define LIFTED_FROM 1024u
 
-bool
+/* Whether requests of that kind bring new work, and so take room. COMMIT does
+ * not: it releases the row locks for which other requests wait. */
+static bool
 gw_window_limits(uint16_t kind)
 {
 	switch (kind) {

@@ -23,9 +23,6 @@ struct gw_window {
 	uint32_t inflight[2];
 };
 
-/* Whether requests of that kind bring new work, and so take room. COMMIT does
- * not: it releases the row locks for which other requests wait. */
-bool gw_window_limits(uint16_t kind);
 /* Whether a full window holds the request back. Those for the catalog pass,
  * because whole gateways and jobs depend on them. */
 bool gw_window_holds(uint16_t kind, const void *msg);

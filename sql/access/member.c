@@ -1,7 +1,6 @@
 #include "sql/access/member.h"
 
 #include "cluster/feature.h"
-#include "cluster/roles.h"
 #include "expr/agg/agg.h"
 #include "expr/extension/extension.h"
 

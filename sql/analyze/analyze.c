@@ -8,7 +8,6 @@
 #include "cluster/oid.h"
 #include "cluster/options.h"
 #include "expr/pushdown/reader.h"
-#include "expr/type.h"
 #include "sql/sql.h"
 
 #define ROWS_PER_TARGET  300u

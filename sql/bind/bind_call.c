@@ -10,7 +10,6 @@
 #include "sql/bind/extension.h"
 #include "sql/bind/match.h"
 #include "sql/bind/new_names.h"
-#include "sql/bind/routine.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/user_value.h"
 #include "sql/routine/effects.h"

@@ -240,8 +240,6 @@ struct err *sql_bind_from(struct sql_bind *b, struct sql_scope *scope,
 struct err *sql_with_open(struct sql_bind *b, const struct sql_with *with);
 struct sql_rel *sql_rel_table(
     struct sql_bind *b, const struct cl_table *t, const char *alias);
-struct err *sql_rel_add(
-    struct sql_bind *b, struct sql_query *q, struct sql_rel *r, int position);
 
 /* ---- params.c ---- */
 struct err *sql_param_ref(

@@ -3,7 +3,6 @@
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
 #include "expr/array/array.h"
-#include "expr/numeric/currency.h"
 #include "sql/ast/columns.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/canonical.h"

@@ -11,7 +11,6 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_cast.h"
-#include "sql/bind/user_type.h"
 
 const struct ex_extension *
 sql_extension_of(const struct ex_func *f)

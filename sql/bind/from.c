@@ -184,7 +184,7 @@ sql_check_item_names(struct sql_bind *b, const struct sql_query *q,
 	return NULL;
 }
 
-struct err *
+static struct err *
 sql_rel_add(
     struct sql_bind *b, struct sql_query *q, struct sql_rel *r, int position)
 {

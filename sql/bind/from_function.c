@@ -1,6 +1,5 @@
 /* Binds functions in FROM: ROWS FROM, column definition lists, ORDINALITY. */
 #include "expr/set.h"
-#include "expr/text/collation.h"
 #include "sql/bind/bind_json.h"
 #include "sql/bind/bind_xml.h"
 #include "sql/bind/collate.h"

@@ -2,7 +2,6 @@
 
 #include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
-#include "expr/text/locale.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"

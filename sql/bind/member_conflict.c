@@ -10,20 +10,6 @@
 #include "sql/bind/new_names.h"
 #include "sql/bind/user_type.h"
 
-/* Whether the inputs of r are the first `least` to `most` of these types. */
-static bool
-takes(const struct cl_routine *r, const uint32_t *types, uint32_t least,
-    uint32_t most)
-{
-	uint32_t n = 0;
-
-	for (uint32_t i = 0; i < r->n_args; i++)
-		if (cl_arg_is_input(&r->args[i]) &&
-		    (n == most || r->args[i].type != types[n++]))
-			return false;
-	return n >= least;
-}
-
 /* The functions of pg_stat_statements are built in, and have aliases in the
  * schema of the extension. */
 static bool
@@ -60,14 +46,14 @@ has_routine(const struct cl_catalog *c, const struct ex_extension *x,
 		return false;
 	for (size_t at = 0; (f = ex_func_at(at)); at++)
 		if (is_member_named(x, f->name, r->name) &&
-		    takes(r, f->args, f->n_args - (f->defaults ? 0u : f->n_opt),
-			f->n_args))
+		    cl_routine_takes(r, f->args,
+			f->n_args - (f->defaults ? 0u : f->n_opt), f->n_args))
 			return takes_name(c, r, f->id);
 	for (size_t i = 0; i < x->n_aggs; i++) {
 		const struct ex_agg *g = &x->aggs[i];
 
 		if (is_member_named(x, g->name, r->name) &&
-		    takes(r, g->args, g->n_args, g->n_args))
+		    cl_routine_takes(r, g->args, g->n_args, g->n_args))
 			return takes_name(c, r, g->id);
 	}
 	return false;

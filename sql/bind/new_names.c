@@ -4,13 +4,11 @@
 #include "cluster/feature.h"
 #include "cluster/roles.h"
 #include "expr/name_settings.h"
-#include "expr/op.h"
 #include "expr/routines.h"
 #include "expr/upgrade/convert.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
-#include "sql/routine/call.h"
 #include "sql/routine/resolve.h"
 
 bool
@@ -123,18 +121,6 @@ sql_routine_precedes(const struct sql_env *env, const struct cl_routine *r,
 	    r->name, r->owner, types, n);
 }
 
-static bool
-has_inputs(const struct cl_routine *r, const uint32_t *types, uint32_t n)
-{
-	uint32_t k = 0;
-
-	for (uint32_t i = 0; i < r->n_args; i++)
-		if (cl_arg_is_input(&r->args[i]) &&
-		    (k == n || r->args[i].type != types[k++]))
-			return false;
-	return k == n;
-}
-
 bool
 sql_function_yields(const struct sql_env *env, struct str name, uint32_t id,
     const uint32_t *types, uint32_t n)
@@ -146,7 +132,7 @@ sql_function_yields(const struct sql_env *env, struct str name, uint32_t id,
 		for (size_t at = 0; env->path[i] != CL_SCHEMA_TEMP &&
 				    (r = cl_routine_each(env->catalog,
 					 env->path[i], name, &at));)
-			if ((!types || has_inputs(r, types, n)) &&
+			if ((!types || cl_routine_takes(r, types, n, n)) &&
 			    precedes(env, x, name, r->owner, types, n))
 				return true;
 	return false;

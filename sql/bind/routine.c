@@ -5,7 +5,6 @@
 #include "sql/ast/ast_routine.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/locale.h"
-#include "sql/bind/user_value.h"
 #include "sql/routine/resolve.h"
 
 static struct err *

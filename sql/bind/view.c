@@ -8,7 +8,6 @@
 #include "sql/bind/locale.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
-#include "sql/bind/user_type.h"
 #include "sql/routine/domains.h"
 
 /* ---- CREATE VIEW ---- */

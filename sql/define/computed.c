@@ -1,6 +1,5 @@
 #include "sql/define/computed.h"
 
-#include "expr/func.h"
 #include "expr/index.h"
 #include "expr/property.h"
 #include "sql/bind/bind_int.h"

@@ -7,7 +7,6 @@
 #include "sql/exec/nested.h"
 #include "sql/explain/explain_plan.h"
 #include "sql/plan/path.h"
-#include "sql/trigger/instead.h"
 
 static struct err *
 build_relation(

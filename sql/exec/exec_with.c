@@ -25,7 +25,8 @@ struct sql_cte_state {
 	bool done;
 };
 
-struct err *
+/* Plans the body of a WITH query. */
+static struct err *
 sql_plan_cte(
     struct sql_exec *x, const struct sql_bound_cte *cte, struct sql_node **out)
 {

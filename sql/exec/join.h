@@ -18,10 +18,6 @@ void sql_side_save(
     const struct sql_side *side, const struct val *flat, struct val *row);
 void sql_side_load(
     const struct sql_side *side, const struct val *row, struct val *flat);
-/* Computes the key of a side into b; *null if a value is NULL. */
-struct err *sql_side_key(const struct sql_join_spec *spec,
-    const struct sql_side *side, const struct sql_node *n, struct buf *b,
-    bool *null);
 /* Whether an error is about the values of a row, unlike a cancel or a limit. */
 bool sql_is_data_error(const struct err *e);
 /* Sets the title and the conditions that EXPLAIN shows. */

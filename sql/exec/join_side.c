@@ -53,7 +53,8 @@ sql_side_load(
 		flat[cols[i]] = val_null(flat[cols[i]].type);
 }
 
-struct err *
+/* Computes the key of a side into b; *null if a value is NULL. */
+static struct err *
 sql_side_key(const struct sql_join_spec *spec, const struct sql_side *side,
     const struct sql_node *n, struct buf *b, bool *null)
 {

@@ -57,9 +57,6 @@ bool sql_is_joined(struct sql_exec *x, const struct sql_sub *sub);
 /* ---- exec_with.c ---- */
 /* Returns the number of rows that sql_build_working would read. */
 uint64_t sql_working_rows(struct sql_exec *x, const struct sql_rel *r);
-/* Plans the body of a WITH query. */
-struct err *sql_plan_cte(
-    struct sql_exec *x, const struct sql_bound_cte *cte, struct sql_node **out);
 /* Runs a WITH query to its end, unless that has happened. */
 struct err *sql_finish_cte(struct sql_exec *x, const struct sql_bound_cte *cte);
 

@@ -263,6 +263,20 @@ sql_token_is_word(struct str text, struct sql_token t, const char *word_)
 }
 
 bool
+sql_creates_routine(struct sql_lexer ahead, struct sql_token t)
+{
+	if (!sql_token_is_word(ahead.text, t, "create"))
+		return false;
+	t = sql_lex_next(&ahead);
+	if (sql_token_is_word(ahead.text, t, "or")) {
+		(void)sql_lex_next(&ahead);
+		t = sql_lex_next(&ahead);
+	}
+	return sql_token_is_word(ahead.text, t, "function") ||
+	       sql_token_is_word(ahead.text, t, "procedure");
+}
+
+bool
 sql_token_is_char(struct str text, struct sql_token t, char c)
 {
 	return t.kind == SQL_TOK_CHAR && text.p[t.start] == c;

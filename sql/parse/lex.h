@@ -64,5 +64,7 @@ bool sql_may_have_escaped_v(struct str text);
  * that has version 17's vertical tabs written out. So whatever the catalog
  * stores of it means the same under both versions. */
 struct str sql_escapes_of_17(struct arena *a, struct str text);
+/* `t` is the first token of a statement, and `ahead` gives the others. */
+bool sql_creates_routine(struct sql_lexer ahead, struct sql_token t);
 
 #endif

@@ -484,15 +484,7 @@ is_function(const struct sql_piece *p)
 	struct sql_lexer x = lexer_of(p);
 	struct sql_token t = sql_lex_next(&x);
 
-	if (!sql_token_is_word(x.text, t, "create"))
-		return false;
-	t = sql_lex_next(&x);
-	if (sql_token_is_word(x.text, t, "or")) {
-		sql_lex_next(&x);
-		t = sql_lex_next(&x);
-	}
-	return sql_token_is_word(x.text, t, "function") ||
-	       sql_token_is_word(x.text, t, "procedure");
+	return sql_creates_routine(x, t);
 }
 
 bool

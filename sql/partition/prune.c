@@ -1,8 +1,8 @@
 /* Partition pruning. The conditions are folded, so parameters and the values of
  * outer rows are constants. A condition that is not understood excludes no
  * partition. */
+#include "base/order.h"
 #include "expr/op.h"
-#include "expr/scalar/integer.h"
 #include "expr/text/order_key.h"
 #include "sql/partition/child_set.h"
 #include "sql/partition/tree.h"
@@ -29,12 +29,6 @@ struct atom {
 
 /* ---- reading conditions ---- */
 
-static bool
-is_text(uint32_t type)
-{
-	return type == EX_TEXT || type == EX_VARCHAR;
-}
-
 /* Whether e only widens an integer, or turns varchar into text. */
 static bool
 is_lossless_cast(const struct expr *e)
@@ -42,8 +36,8 @@ is_lossless_cast(const struct expr *e)
 	const struct ex_func *cast;
 
 	if (e->node == EX_TYPMOD)
-		return e->typmod < 0 && is_text(e->type) &&
-		       is_text(e->args[0]->type);
+		return e->typmod < 0 && ex_is_plain_text(e->type) &&
+		       ex_is_plain_text(e->args[0]->type);
 	return e->node == EX_CALL && e->n_args == 1 &&
 	       sql_types_share_keys(e->type, e->args[0]->type) &&
 	       ex_find_cast(e->args[0]->type, e->type, EX_IMPLICIT, &cast) &&
@@ -216,17 +210,10 @@ static uint32_t
 first_range(const struct sql_part_node *node, const struct atom *t,
     bool (*test)(const struct sql_part_bound *, const struct atom *))
 {
-	uint32_t low = 0, high = node->n_bounded;
+	uint32_t at;
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (test(&node->children[middle]->bound, t))
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return low;
+	BISECT(at, node->n_bounded, !test(&node->children[at]->bound, t));
+	return at;
 }
 
 /* The values that match are those at one or both ends of the sorted list. */

@@ -2,6 +2,7 @@
  * and a histogram. Values are only compared, by their type's built-in order. */
 #include <math.h>
 
+#include "base/order.h"
 #include "expr/numeric/numeric.h"
 #include "expr/pushdown/filter.h"
 #include "expr/text/collation.h"
@@ -58,7 +59,8 @@ unseen(struct sql_profile *p)
 
 /* ---- values ---- */
 
-double
+/* Returns the fraction of the rows that have one value that is not common. */
+static double
 sql_rare_fraction(const struct sql_distribution *d, double rows)
 {
 	double distinct = sql_distinct_count(d->distinct, rows);
@@ -171,17 +173,10 @@ static double
 histogram_below(const struct sql_distribution *d, struct val v)
 {
 	const struct ex_type *type = ex_type(d->type);
-	uint32_t lo = 0, hi = d->n_bounds, buckets = d->n_bounds - 1;
+	uint32_t lo, hi, buckets = d->n_bounds - 1;
 	double within;
 
-	while (lo < hi) {
-		uint32_t mid = (lo + hi) / 2;
-
-		if (type->cmp(d->bounds[mid], v) < 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
+	BISECT(lo, d->n_bounds, type->cmp(d->bounds[lo], v) < 0);
 	if (!lo && !type->cmp(d->bounds[0], v))
 		return 0;
 	hi = lo > buckets ? buckets : lo ? lo : 1;

@@ -10,7 +10,6 @@
 #include "sql/plan/index_tree.h"
 #include "sql/plan/path.h"
 #include "sql/plan/plan_int.h"
-#include "sql/plan/traits.h"
 #include "sql/rewrite/leakproof.h"
 #include "sql/routine/effects.h"
 

@@ -7,7 +7,6 @@
 #include "sql/plan/join_terms.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/point.h"
-#include "sql/plan/pushdown.h"
 #include "sql/plan/scan.h"
 #include "sql/plan/subquery.h"
 #include "sql/plan/timing.h"

@@ -14,7 +14,6 @@
 #include "expr/text/equality.h"
 #include "expr/text/order_key.h"
 #include "sql/define/computed.h"
-#include "sql/plan/demand.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/index_tree.h"
 #include "sql/plan/methods.h"

@@ -1,6 +1,5 @@
 #include "sql/plan/point.h"
 
-#include "expr/scalar/integer.h"
 #include "expr/table.h"
 #include "sql/constraint/ahead.h"
 #include "sql/plan/condition.h"

@@ -83,8 +83,6 @@ const struct sql_distribution *sql_collated_values(
 /* Whether a value of the clause's subject satisfies it. */
 bool sql_clause_admits(
     struct sql_exec *x, const struct sql_clause *c, struct val v);
-/* Returns the fraction of the rows that have one value that is not common. */
-double sql_rare_fraction(const struct sql_distribution *d, double rows);
 
 /* ---- correlation.c ---- */
 /* Corrects the fractions of clauses whose subjects are not independent. */

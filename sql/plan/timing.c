@@ -1,7 +1,6 @@
 #include "sql/plan/timing.h"
 
 #include "base/mutate.h"
-#include "expr/fold.h"
 #include "expr/sample/table_sample.h"
 #include "sql/bind/match.h"
 #include "sql/partition/tree.h"

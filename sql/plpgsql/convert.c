@@ -40,7 +40,9 @@ convert_scalar(struct arena *a, const struct ex_env *ex, struct val v,
 	return ex_eval(&ctx, e, out);
 }
 
-struct err *
+/* A value of a composite type from n values. Missing fields are NULL, and extra
+ * values are ignored. */
+static struct err *
 sql_pl_make_row(struct arena *a, const struct ex_env *ex, uint32_t type,
     const struct val *vals, uint32_t n, struct val *out)
 {

@@ -293,10 +293,6 @@ struct err *sql_pl_convert(struct arena *a, const struct ex_env *ex,
     struct val v, struct sql_declared to, struct val *out);
 /* Whether that applies a cast of CREATE CAST. */
 bool sql_pl_has_user_cast(uint32_t from, uint32_t to);
-/* A value of a composite type from n values. Missing fields are NULL, and extra
- * values are ignored. */
-struct err *sql_pl_make_row(struct arena *a, const struct ex_env *ex,
-    uint32_t type, const struct val *vals, uint32_t n, struct val *out);
 /* Reads the part of *container that a step's subscripts select into *part, or
  * with `replace` puts *part there. `bounds` are the values of step->bounds. */
 struct err *sql_pl_subscript(struct arena *a, const struct sql_env *env,

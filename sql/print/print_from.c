@@ -2,7 +2,6 @@
 #include "sql/ast/json.h"
 #include "sql/ast/xml.h"
 #include "sql/bind/text_object.h"
-#include "sql/bind/user_type.h"
 #include "sql/print/print_int.h"
 
 static void

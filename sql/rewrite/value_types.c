@@ -1,6 +1,5 @@
 #include "sql/rewrite/value_types.h"
 
-#include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
 
 /* It is only stable, so the planner never sends its operands to a node. */

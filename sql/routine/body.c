@@ -4,7 +4,6 @@
 #include "sql/ast/ast_routine.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
-#include "sql/bind/user_type.h"
 #include "sql/bind/version.h"
 #include "sql/parse/lex.h"
 #include "sql/routine/resolve.h"

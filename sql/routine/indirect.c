@@ -5,7 +5,6 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "sql/access/need.h"
-#include "sql/bind/user_type.h"
 #include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
 #include "sql/routine/computed_column.h"

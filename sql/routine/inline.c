@@ -2,7 +2,6 @@
  * replaced by that expression, so that the planner and the nodes can use it.
  * A set-returning function in FROM is replaced by its query likewise. */
 #include "expr/level.h"
-#include "expr/set.h"
 #include "expr/upgrade/compat.h"
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"

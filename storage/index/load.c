@@ -8,7 +8,6 @@
 #include "base/mutate.h"
 #include "cluster/pending.h"
 #include "storage/index/unique_int.h"
-#include "storage/runtime/clock.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/rowlocks.h"

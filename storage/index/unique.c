@@ -1,7 +1,6 @@
 #include "storage/index/unique.h"
 
 #include "base/log.h"
-#include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
 #include "cluster/transfer.h"

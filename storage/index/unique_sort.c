@@ -7,7 +7,6 @@
 #include "storage/index/unique_sort.h"
 
 #include "base/mutate.h"
-#include "storage/runtime/catalog.h"
 
 struct origin {
 	cl_stamp stamp;

@@ -2,7 +2,6 @@
 
 #include "cluster/backup/layout.h"
 #include "cluster/feature.h"
-#include "cluster/zones.h"
 
 struct st_layout {
 	struct arena *arena;

@@ -8,7 +8,6 @@
 #include "storage/placement/merge.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/elect.h"
-#include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"

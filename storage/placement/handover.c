@@ -6,7 +6,6 @@
 #include "cluster/catalog_link.h"
 #include "storage/placement/leave.h"
 #include "storage/raft/elect.h"
-#include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/rows/index.h"
 #include "storage/rows/slice.h"

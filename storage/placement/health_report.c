@@ -4,7 +4,6 @@
 #include "cluster/survey.h"
 #include "storage/member/readiness.h"
 #include "storage/placement/grow.h"
-#include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/raft/torn.h"
 #include "storage/runtime/catalog.h"

@@ -35,7 +35,8 @@ st_leads_catalog(struct st_node *n)
 	return n->state == ST_NODE_SERVING && g && g->state == ST_GROUP_LEADING;
 }
 
-void
+/* Waits a little, for what may have changed. */
+static void
 st_rounds_pause(struct st_node *n)
 {
 	cond_wait(&n->wakeup, world_mono_us(n->world) + PAUSE_US);

@@ -72,8 +72,6 @@ const struct cl_progress *st_rounds_ask(struct st_rounds *r, struct arena *a,
     st_slots_serve *serve);
 
 bool st_leads_catalog(struct st_node *n);
-/* Waits a little, for what may have changed. */
-void st_rounds_pause(struct st_node *n);
 
 /* Starts a fiber that looks for such work as long as the node serves. `next`:
  * the first thing to do whose id is above `after`, by the catalog; 0: there is

@@ -7,7 +7,6 @@
 #include "storage/placement/handover.h"
 #include "storage/placement/rounds.h"
 #include "storage/raft/elect.h"
-#include "storage/raft/link.h"
 #include "storage/raft/replicate.h"
 #include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"

@@ -364,11 +364,11 @@ is_load(const struct st_group *g, uint64_t index)
 
 	if (e->kind != ST_ENTRY_PROPOSAL || !e->n_writes || e->n_riders)
 		return false;
-	table = st_key_table(e->writes[0].key);
+	table = cl_key_table(e->writes[0].key);
 	if (!is_young_build(g, table))
 		return false;
 	for (uint32_t i = 1; index > g->pace->last_load && i < e->n_writes; i++)
-		if (st_key_table(e->writes[i].key) != table)
+		if (cl_key_table(e->writes[i].key) != table)
 			return false;
 	return true;
 }

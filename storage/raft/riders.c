@@ -3,7 +3,6 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "storage/raft/replicate.h"
-#include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 
 /* The longest waits for a carrier. That of a Decide is short, because a failure

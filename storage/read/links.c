@@ -2,7 +2,6 @@
 
 #include "cluster/chunk.h"
 #include "cluster/row.h"
-#include "cluster/shape.h"
 #include "expr/key_prefix.h"
 #include "expr/table.h"
 #include "storage/engine/kv.h"

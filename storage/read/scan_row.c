@@ -61,14 +61,6 @@ decode_open(struct st_scan *s, const struct st_scan_found *f)
 	return NULL;
 }
 
-/* A transaction may have changed a column from one of these types to the other
- * without a rewrite. The node learns of that only at COMMIT. */
-static bool
-is_plain_text(uint32_t type)
-{
-	return type == EX_TEXT || type == EX_VARCHAR;
-}
-
 static struct err *
 left_to_gateway(struct st_scan *s)
 {
@@ -113,8 +105,8 @@ decode(struct st_scan *s, struct kv *kv, const struct st_scan_found *f)
 		? decode_open(s, f)
 		: ex_reader_read(s->reader, s->row, f->pk, f->value, s->vals));
 	for (uint32_t i = 0; s->check_types && i < w->n; i++) {
-		if (is_plain_text(w->types[i]) &&
-		    is_plain_text(s->vals[i].type))
+		if (ex_is_plain_text(w->types[i]) &&
+		    ex_is_plain_text(s->vals[i].type))
 			s->vals[i].type = w->types[i];
 		s->mismatch |= w->types[i] && !s->vals[i].null &&
 			       s->vals[i].type != w->types[i];

@@ -15,7 +15,6 @@
 #include "base/fiber.h"
 #include "base/mutate.h"
 #include "expr/pushdown/groups.h"
-#include "expr/table.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/sizing.h"
 #include "storage/read/scan_int.h"

@@ -1,6 +1,7 @@
 #include "storage/read/scan_segments.h"
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/chunk.h"
 #include "cluster/shards.h"
 
@@ -159,18 +160,11 @@ st_segment_walk_change(struct st_segment_walk *w, struct st_segment_change *x)
 static uint32_t
 changes_below(const struct st_segment_lookup *l, struct str pk)
 {
-	uint32_t low = 0, high = l->n_changes;
+	uint32_t at;
 
-	while (low < high) {
-		uint32_t at = low + (high - low) / 2;
-
-		if (str_cmp(str_skip(l->changes[at].key, CL_KEY_PREFIX), pk) <
-		    0)
-			low = at + 1;
-		else
-			high = at;
-	}
-	return low;
+	BISECT(at, l->n_changes,
+	    str_cmp(str_skip(l->changes[at].key, CL_KEY_PREFIX), pk) < 0);
+	return at;
 }
 
 /* ---- the walk ---- */

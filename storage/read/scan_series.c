@@ -1,7 +1,6 @@
 #include "storage/read/scan_series.h"
 
 #include "base/mutate.h"
-#include "expr/func.h"
 #include "expr/pushdown/groups.h"
 #include "expr/series/aggregate.h"
 #include "storage/read/series_cursor.h"

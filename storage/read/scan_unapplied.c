@@ -2,7 +2,6 @@
 
 #include "cluster/key.h"
 #include "cluster/scan_hints.h"
-#include "expr/inverted/inverted.h"
 #include "storage/read/scan_postings.h"
 #include "storage/rows/index_cost.h"
 #include "storage/rows/unapplied.h"

@@ -12,7 +12,6 @@
 #include "storage/read/scan_int.h"
 #include "storage/rows/history.h"
 #include "storage/rows/slice.h"
-#include "storage/runtime/catalog.h"
 #include "storage/runtime/dropped.h"
 #include "storage/state/txns.h"
 

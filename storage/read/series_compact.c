@@ -3,7 +3,6 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
-#include "cluster/shape.h"
 #include "storage/read/series_plan.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/catalog.h"

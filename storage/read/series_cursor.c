@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "storage/engine/kv.h"
 
 /* Deleted loose rows that one call passes before it shows one of them. */
@@ -111,17 +112,10 @@ in_window(struct cursor *c, struct str key, struct ex_series_key *k)
 static uint32_t
 first_above(const struct ex_chunk *chunk, int64_t time)
 {
-	uint32_t lo = 0, hi = chunk->head.count;
+	uint32_t at;
 
-	while (lo < hi) {
-		uint32_t mid = (lo + hi) / 2;
-
-		if (chunk->times[mid] <= time)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	BISECT(at, chunk->head.count, chunk->times[at] <= time);
+	return at;
 }
 
 /* ---- loose rows ---- */

@@ -51,7 +51,7 @@ static void
 note_tables(struct st_recovery *r, struct txn *t, const struct st_entry *e)
 {
 	for (uint32_t i = 0; i < e->n_writes; i++) {
-		uint32_t table = st_key_table(e->writes[i].key);
+		uint32_t table = cl_key_table(e->writes[i].key);
 
 		if (!t->tables)
 			t->tables = map_new(r->arena);

@@ -39,7 +39,7 @@ is_worth_counting(struct kv *kv, const struct st_inventory *x, struct str after,
 
 	if (x->mode != ST_PASS_TRUSTED || upto.len > CL_KEY_MAX)
 		return false;
-	while ((def = cl_index_each(x->catalog, st_key_table(after), &at)))
+	while ((def = cl_index_each(x->catalog, cl_key_table(after), &at)))
 		if (is_unfilled(kv, x->arena, def->id, x->gid) &&
 		    !mutate("unfilled_table_skipped"))
 			return false;
@@ -53,7 +53,7 @@ is_worth_counting(struct kv *kv, const struct st_inventory *x, struct str after,
 static struct str
 countable_end(const struct st_inventory *x)
 {
-	uint32_t table = st_key_table(x->after);
+	uint32_t table = cl_key_table(x->after);
 	struct cl_key_range own;
 	struct cl_extent e;
 	struct str from;
@@ -337,7 +337,7 @@ complete_entries(
 	uint32_t n = 0;
 
 	st_indexes_open(
-	    &x, b->arena, b->catalog, st_key_table(row->key), b->gid.slot);
+	    &x, b->arena, b->catalog, cl_key_table(row->key), b->gid.slot);
 	for (uint32_t i = 0; i < x.n; i++)
 		if (in->inventory->mode == ST_PASS_CHECKED ||
 		    is_unfilled(b->kv, b->arena, x.list[i].def->id, b->gid))
@@ -413,10 +413,10 @@ st_inventory_install(const struct st_inventory *x, struct st_books *b,
 	if (!read_stored(&in, after, upto))
 		return false;
 	for (uint32_t i = 0, end = 0; i < in.n; i = end) {
-		uint32_t table = st_key_table(in.rows[i].key);
+		uint32_t table = cl_key_table(in.rows[i].key);
 		bool lacks_entries;
 
-		while (end < in.n && st_key_table(in.rows[end].key) == table)
+		while (end < in.n && cl_key_table(in.rows[end].key) == table)
 			end++;
 		lacks_entries =
 		    complete_entries(&in, in.rows + i, in.rows + end);

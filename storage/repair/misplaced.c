@@ -34,8 +34,8 @@ bool
 st_group_of_stored(
     const struct cl_catalog *c, struct str key, struct st_gid *gid)
 {
-	const struct cl_placement *p = placement_of(c, st_key_table(key));
-	const struct cl_shards *shards = cl_shards_of(c, st_key_table(key));
+	const struct cl_placement *p = placement_of(c, cl_key_table(key));
+	const struct cl_shards *shards = cl_shards_of(c, cl_key_table(key));
 	uint32_t table;
 	uint16_t slot, group;
 	struct str pk;
@@ -130,8 +130,8 @@ search_job(struct kv *kv, void *arg)
 	s->n = 0;
 	for (uint32_t i = 0; more && i < SEEKS_MAX && s->n < SUSPECTS_MAX;
 	     i++) {
-		struct cl_key_range keys = possible_keys(s, st_key_table(k));
-		struct str end = end_of_id(s, st_key_table(k));
+		struct cl_key_range keys = possible_keys(s, cl_key_table(k));
+		struct str end = end_of_id(s, cl_key_table(k));
 
 		if (is_within(keys, k)) {
 			more = kv_seek(c, keys.end, &k, &v);
@@ -162,7 +162,7 @@ confirm(struct st_node *n, struct search *s)
 	for (uint32_t i = 0; i < suspects; i++) {
 		const struct cl_row r = s->suspects[i];
 
-		if (!is_within(possible_keys(s, st_key_table(r.key)), r.key))
+		if (!is_within(possible_keys(s, cl_key_table(r.key)), r.key))
 			s->suspects[s->n++] = r;
 	}
 	return true;
@@ -200,7 +200,7 @@ save(struct st_node *n, const struct search *s)
 	if (j->error)
 		LOG(n->world, LOG_ERROR, "scrub", "misplaced",
 		    "id=%u: could not save a row with a damaged key: %s",
-		    st_key_table(s->suspects->key), j->error->message);
+		    cl_key_table(s->suspects->key), j->error->message);
 	return !j->error;
 }
 
@@ -227,7 +227,7 @@ blame_origin(struct st_node *n, const struct search *s, struct cl_row row)
 	for (uint32_t i = 0; key.len >= CL_KEY_PREFIX && i < 4 * 256; i++) {
 		memcpy(bytes, row.key.p, sizeof(uint32_t));
 		bytes[i / 256] = (uint8_t)i;
-		if (!placement_of(s->catalog, st_key_table(key)) ||
+		if (!placement_of(s->catalog, cl_key_table(key)) ||
 		    !kv_checksum_matches(key, row.value))
 			continue;
 		if (cl_key_is_interleaved(key))
@@ -259,7 +259,7 @@ remove_some(struct st_node *n, struct search *s, bool blames)
 		return false;
 	metric_inc(M_NODE_SCRUB_DIFFERENCES);
 	LOG(n->world, LOG_ERROR, "scrub", "misplaced", "id=%u count=%u: %s",
-	    st_key_table(s->suspects->key), s->n,
+	    cl_key_table(s->suspects->key), s->n,
 	    s->file == KV_ROWS ? "moved rows with damaged keys to misplaced/"
 			       : "removed index entries with damaged keys");
 	return true;

@@ -207,7 +207,8 @@ find(struct st_node *n, struct st_gid gid, uint32_t member)
 	return NULL;
 }
 
-void
+/* Forgets states that nobody came back for. */
+static void
 st_source_sweep(struct st_node *n)
 {
 	uint64_t now = world_mono_us(n->world);

@@ -10,8 +10,6 @@
 struct err *st_source_serve(struct st_node *n, struct arena *a, uint32_t from,
     const struct cl_resync_get *m, uint64_t catalog,
     struct cl_resync_page *out);
-/* Forgets states that nobody came back for. */
-void st_source_sweep(struct st_node *n);
 /* In a fiber: answers HISTORY_GET. */
 void st_source_history(struct st_node *n, struct arena *a, uint32_t from,
     const struct cl_history_get *m, uint64_t catalog,

@@ -102,7 +102,7 @@ st_check_first_key(const struct st_check *x, uint32_t id)
 bool
 st_check_within(struct str key, uint32_t id)
 {
-	return key.len >= CL_KEY_PREFIX && st_key_table(key) == id;
+	return key.len >= CL_KEY_PREFIX && cl_key_table(key) == id;
 }
 
 bool

@@ -2,7 +2,6 @@
 
 #include <pthread.h>
 
-#include "base/err.h"
 #include "base/list.h"
 #include "base/mutate.h"
 #include "base/tree.h"

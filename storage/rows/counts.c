@@ -208,7 +208,8 @@ st_count_sum(struct kv *kv, uint32_t table, struct cl_span span)
 	return sum_terms(kv, table, span).n;
 }
 
-bool
+/* Whether one of those hash slots has a term, even one of zeros. */
+static bool
 st_count_has_terms(struct kv *kv, uint32_t table, struct cl_span span)
 {
 	return !st_span_is_empty(span) && sum_terms(kv, table, span).has_hashed;

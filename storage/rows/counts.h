@@ -49,8 +49,6 @@ bool st_count_each(struct kv *kv, uint32_t first, uint32_t last,
 /* The sum of a table's counts in those slots. */
 struct st_count st_count_sum(
     struct kv *kv, uint32_t table, struct cl_span span);
-/* Whether one of those hash slots has a term, even one of zeros. */
-bool st_count_has_terms(struct kv *kv, uint32_t table, struct cl_span span);
 /* Removes the counts of those hash slots. Buckets stay, as their rows do. */
 void st_count_forget(struct kv *kv, uint32_t table, struct cl_span span);
 /* As st_count_forget, but a term of zeros tells that rows may be left. */

@@ -66,7 +66,7 @@ static void
 row_record_key(struct buf *b, struct str key, cl_stamp time, cl_stamp stamp)
 {
 	st_history_head(
-	    b, st_key_table(key), st_history_epoch(time), ST_HISTORY_ROW);
+	    b, cl_key_table(key), st_history_epoch(time), ST_HISTORY_ROW);
 	buf_u8(b, (uint8_t)(time >> ST_PERIOD_SHIFT) % ST_PERIODS);
 	buf_str(b, str_skip(key, ID_BYTES));
 	buf_be64(b, stamp);
@@ -255,7 +255,7 @@ entry_record(struct buf *b, struct str key, struct str value, cl_stamp stamp)
 	size_t len;
 
 	st_history_head(
-	    b, st_key_table(key), st_history_epoch(stamp), ST_HISTORY_ENTRY);
+	    b, cl_key_table(key), st_history_epoch(stamp), ST_HISTORY_ENTRY);
 	buf_be16(b, cl_key_is_interleaved(key) ? CL_SLOT_INTERLEAVED
 					       : cl_key_slot_of(key));
 	buf_str(b, str_skip(key, CL_KEY_PREFIX));
@@ -369,9 +369,9 @@ st_history_next_epoch(
 
 	st_history_head(scratch, id, epoch, ST_HISTORY_CHANGES);
 	if (!kv_seek(c, buf_view(scratch), &k, &v) || k.len < ST_HISTORY_HEAD ||
-	    st_key_table(k) != id)
+	    cl_key_table(k) != id)
 		return UINT32_MAX;
-	return st_key_table(str_skip(k, ID_BYTES));
+	return cl_key_table(str_skip(k, ID_BYTES));
 }
 
 /* A unique index also has the records of its entry rows in each epoch. */
@@ -386,9 +386,9 @@ st_history_next_run(struct kv_cur *c, struct buf *scratch, uint32_t index,
 
 		st_history_head(scratch, index, epoch, ST_HISTORY_ENTRY);
 		if (!kv_seek(c, buf_view(scratch), &k, &v) ||
-		    k.len < ST_HISTORY_HEAD || st_key_table(k) != index)
+		    k.len < ST_HISTORY_HEAD || cl_key_table(k) != index)
 			return UINT32_MAX;
-		epoch = st_key_table(str_skip(k, ID_BYTES));
+		epoch = cl_key_table(str_skip(k, ID_BYTES));
 		kind = (uint8_t)k.p[ST_HISTORY_HEAD - 1];
 		if (kind == ST_HISTORY_ENTRY)
 			break;
@@ -456,7 +456,7 @@ st_history_next_id(struct kv *kv, uint32_t id)
 
 	put_be(from, id, sizeof from);
 	id =
-	    kv_seek(c, str_of(from, sizeof from), &k, &v) ? st_key_table(k) : 0;
+	    kv_seek(c, str_of(from, sizeof from), &k, &v) ? cl_key_table(k) : 0;
 	kv_close(c);
 	return id;
 }
@@ -474,7 +474,7 @@ remove_slice(
 
 	*more = kv_seek(c, from, &k, &v) && str_cmp(k, to) < 0;
 	while (*more && records++ < PRUNE_RECORDS && bytes < PRUNE_BYTES) {
-		epoch = st_key_table(str_skip(k, ID_BYTES));
+		epoch = cl_key_table(str_skip(k, ID_BYTES));
 		bytes += k.len + v.len;
 		*more = kv_next(c, &k, &v) && str_cmp(k, to) < 0;
 	}

@@ -28,7 +28,7 @@ static const uint8_t tombstone[CL_ROW_HEADER] = {
 static struct str
 milestone_key(struct buf *b, struct str key, cl_stamp boundary)
 {
-	st_history_head(b, st_key_table(key), st_history_epoch(boundary),
+	st_history_head(b, cl_key_table(key), st_history_epoch(boundary),
 	    ST_HISTORY_MILESTONE);
 	buf_be32(b, (uint32_t)(boundary % EPOCH));
 	buf_str(b, str_skip(key, ID_BYTES));
@@ -69,7 +69,7 @@ st_chain_mark(const struct st_history *h, struct kv *kv, struct buf *scratch,
 	boundary = widest_boundary(head.stamp, stamp, &width);
 	if (width < (stamp - head.stamp) * (wide ? WIDE_SPACING : SPACING) ||
 	    (!wide && width < EPOCH) || !st_history_epoch(boundary) ||
-	    boundary <= st_history_horizon(h, kv, st_key_table(old->key)))
+	    boundary <= st_history_horizon(h, kv, cl_key_table(old->key)))
 		return false;
 	len = milestone_key(scratch, old->key, boundary).len;
 	buf_be64(scratch, stamp);

@@ -9,7 +9,6 @@
 #include "storage/rows/history_delta.h"
 #include "storage/rows/history_pack.h"
 #include "storage/rows/view.h"
-#include "storage/state/ids.h"
 
 /* What an item takes in a page besides its key and row. */
 #define ITEM_BYTES 16u
@@ -109,7 +108,7 @@ st_history_export(const struct st_history *h, struct kv *kv,
 	    cur_bytes(&at, at.left - (resumes ? POSITION_TAIL : 0));
 	uint32_t skip = cur_be32(&at), sent = 0;
 	/* Pruning may have overtaken the position since the previous page. */
-	uint32_t first = resumes ? st_key_table(key) : 0;
+	uint32_t first = resumes ? cl_key_table(key) : 0;
 	uint16_t version = (uint16_t)st_extent_version(r->catalog, r->gid);
 	struct buf next;
 
@@ -192,7 +191,7 @@ import_run(struct st_history *h, struct kv *kv,
     const struct st_history_range *r, const struct cl_old_version *v,
     uint32_t max)
 {
-	uint32_t table = st_key_table(v->key),
+	uint32_t table = cl_key_table(v->key),
 		 epoch = st_history_epoch(v->stamp);
 	bool has_table = st_slice_has(r->catalog, r->gid, table);
 	bool chains = st_chain_allowed(r->catalog, r->gid.placement);
@@ -204,7 +203,7 @@ import_run(struct st_history *h, struct kv *kv,
 
 	buf_init(&scratch, r->arena);
 	st_key_list_init(&changes.list, r->arena, true);
-	for (; n < max && st_key_table(v->key) == table &&
+	for (; n < max && cl_key_table(v->key) == table &&
 	       st_history_epoch(v->stamp) == epoch;
 	     n++, v++) {
 		const struct cl_row old = {v->key, v->row};

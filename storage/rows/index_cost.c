@@ -6,7 +6,6 @@
 #include "cluster/key.h"
 #include "cluster/locale.h"
 #include "cluster/msg.h"
-#include "expr/func.h"
 #include "expr/large.h"
 #include "expr/pushdown/trust.h"
 #include "expr/text/collation.h"

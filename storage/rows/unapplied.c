@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/chunk.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
@@ -68,17 +69,10 @@ pack(struct arena *a, struct cl_write *list, uint32_t n)
 static uint32_t
 position_of(const struct st_sorted_writes *s, struct str key)
 {
-	uint32_t lo = 0, hi = s->n;
+	uint32_t at;
 
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (cl_key_cmp(st_sorted_write(s, mid).key, key) < 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	BISECT(at, s->n, cl_key_cmp(st_sorted_write(s, at).key, key) < 0);
+	return at;
 }
 
 /* ---- parts ---- */
@@ -148,7 +142,7 @@ st_unapplied_keys(const struct st_unapplied *u, struct kv *kv, struct arena *a,
 		uint32_t n = read_writes(&u->parts[i], kv, own, &w);
 
 		for (; more && n; n--, w++)
-			more = st_key_table(w->key) != table ||
+			more = cl_key_table(w->key) != table ||
 			       each(arg, cl_key_slot_of(w->key),
 				   str_skip(w->key, CL_KEY_PREFIX),
 				   u->parts[i].committed);
@@ -170,7 +164,7 @@ keep_rows(const struct cl_index *x, struct cl_write *list, uint32_t n_writes)
 		struct cl_row_head h;
 
 		if (w->kind != CL_WRITE_PUT ||
-		    st_key_table(w->key) != x->table ||
+		    cl_key_table(w->key) != x->table ||
 		    cl_key_is_chunk(w->key) || !cl_row_head(w->value, &h) ||
 		    h.flags & CL_ROW_TOMBSTONE)
 			continue;
@@ -387,17 +381,10 @@ row_after(struct view *v, uint32_t part, const struct cl_write *w,
 static uint32_t
 parts_up_to(const struct st_unapplied *u, struct str key)
 {
-	uint32_t lo = 0, hi = u->n_parts;
+	uint32_t at;
 
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (cl_key_cmp(u->parts[mid].first, key) <= 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	BISECT(at, u->n_parts, cl_key_cmp(u->parts[at].first, key) <= 0);
+	return at;
 }
 
 static bool

@@ -2,7 +2,6 @@
 
 #include "cluster/detour.h"
 #include "storage/runtime/introduction.h"
-#include "storage/runtime/life.h"
 
 #define SPARES 8u
 /* An idle connection can die unnoticed, so the receiver closes a spare one

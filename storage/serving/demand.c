@@ -39,14 +39,14 @@ reach_of(const struct st_group *g, const struct request *r, struct str key)
 
 	if (r->n == 1 && !r->is_part)
 		return ST_REACH_KEY;
-	root = r->is_part ? NULL : root_of(g, st_key_table(key));
+	root = r->is_part ? NULL : root_of(g, cl_key_table(key));
 	if (!root)
 		return ST_REACH_WIDE;
 	tenant = cl_tenant_of(root, str_skip(key, CL_KEY_PREFIX));
 	for (const struct str *k = r->keys; k < r->keys + r->n; k++) {
 		bool related = cl_key_is_ordered(*k) &&
-			       (st_key_table(*k) == st_key_table(key) ||
-				   root_of(g, st_key_table(*k)) == root);
+			       (cl_key_table(*k) == cl_key_table(key) ||
+				   root_of(g, cl_key_table(*k)) == root);
 
 		if (related
 			? !str_has_prefix(str_skip(*k, CL_KEY_PREFIX), tenant)
@@ -80,7 +80,7 @@ sample_keys(struct st_group *g, const struct request *r)
 		any |= cl_key_is_ordered(*k);
 		s = st_key_samples_count(g->node, any);
 		if (s)
-			st_key_samples_fill(s, st_key_table(*k),
+			st_key_samples_fill(s, cl_key_table(*k),
 			    sampled_part(*k), reach_of(g, r, *k));
 	}
 	g->load.ordered += any;

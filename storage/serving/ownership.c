@@ -56,7 +56,7 @@ st_ownership_key(const struct st_ownership *o, struct str key)
 enum cl_refusal
 st_owns_key(const struct st_group *g, struct str key)
 {
-	struct st_ownership o = st_ownership_of(g, st_key_table(key));
+	struct st_ownership o = st_ownership_of(g, cl_key_table(key));
 
 	return st_ownership_key(&o, key);
 }
@@ -108,8 +108,8 @@ st_keys_depart(const struct st_group *g, struct str first, struct str last)
 		return false;
 	/* All chunks sort after all rows. */
 	if (cl_key_is_chunk(first) != cl_key_is_chunk(last))
-		return st_table_departs(g, st_key_table(first));
-	m = cl_shards_of(g->node->catalog.snap, st_key_table(first));
+		return st_table_departs(g, cl_key_table(first));
+	m = cl_shards_of(g->node->catalog.snap, cl_key_table(first));
 	return any_departs(g, m, shard_of(m, first), shard_of(m, last));
 }
 

@@ -57,6 +57,7 @@
 
 #include "base/buf.h"
 #include "base/world.h"
+#include "cluster/key.h"
 #include "cluster/stamp.h"
 #include "raft/raft.h"
 
@@ -92,15 +93,6 @@ bool st_txn_eq(const struct st_txn *a, const struct st_txn *b);
 void st_gid_put(struct buf *b, struct st_gid g);
 bool st_gid_get(struct cur *c, struct st_gid *g);
 bool st_gid_eq(struct st_gid a, struct st_gid b);
-
-/* The id with which a row key begins; 0 if the key is too short. */
-static inline uint32_t
-st_key_table(struct str key)
-{
-	struct cur c = cur_of(key);
-
-	return cur_be32(&c);
-}
 
 /* The lowest key with that id. */
 struct str st_key_table_start(struct arena *a, uint32_t table);

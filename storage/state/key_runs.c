@@ -3,6 +3,7 @@
 #include <xxhash.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/key.h"
 
 #define BUCKET_KEYS 8u /* on average */
@@ -148,17 +149,10 @@ st_key_runs_of(struct arena *a, const struct st_entry *e, bool fingerprints,
 static uint32_t
 count_upto(const struct st_key_run_index *x, struct str key)
 {
-	uint32_t lo = 0, hi = x->n;
+	uint32_t at;
 
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (cl_key_cmp(x->items[mid].run->first, key) <= 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	BISECT(at, x->n, cl_key_cmp(x->items[at].run->first, key) <= 0);
+	return at;
 }
 
 /* Recomputes the reaches from item `from` on, until one is unchanged. */

@@ -6,27 +6,18 @@
 #include <xxhash.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/key.h"
 #include "cluster/locks.h"
 
 #define BUCKETS_MIN 16u
 #define LOOK_MAX    100000u /* wants, by who lists them */
 
-static struct list *
-new_buckets(struct arena *a, uint32_t n)
-{
-	struct list *b = NEW_N(a, struct list, n);
-
-	for (uint32_t i = 0; i < n; i++)
-		list_init(&b[i]);
-	return b;
-}
-
 void
 st_locks_init(struct st_locks *l, struct arena *a)
 {
 	*l = (struct st_locks){.arena = a, .n_buckets = BUCKETS_MIN};
-	l->buckets = new_buckets(a, l->n_buckets);
+	l->buckets = list_array(a, l->n_buckets);
 	list_init(&l->waiting);
 	list_init(&l->sets);
 	list_init(&l->unlisted);
@@ -48,7 +39,7 @@ grow(struct st_locks *l)
 	struct list *at;
 
 	l->n_buckets = n * 2;
-	l->buckets = new_buckets(l->arena, l->n_buckets);
+	l->buckets = list_array(l->arena, l->n_buckets);
 	for (uint32_t i = 0; i < n; i++)
 		while ((at = list_pop(&old[i]))) {
 			struct st_lock_want *w =
@@ -979,15 +970,8 @@ st_locks_list(struct st_locks *l, struct str prefix, struct st_locked_key *out,
 uint32_t
 st_lock_req_from(const struct st_lock_req *r, struct str from)
 {
-	uint32_t lo = 0, hi = r->n;
+	uint32_t at;
 
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (cl_key_cmp(r->wants[mid].key, from) < 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	BISECT(at, r->n, cl_key_cmp(r->wants[at].key, from) < 0);
+	return at;
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "cluster/chunk.h"
 
 struct taken_range {
@@ -123,15 +124,8 @@ st_overtaken_has(const struct st_overtaken *x, uint32_t table, struct str pk)
 {
 	const struct taken_range key = {.table = table,
 	    .keys.start = cl_is_chunk(pk) ? cl_chunk_owner(pk) : pk};
-	uint32_t low = 0, high = x->n;
+	uint32_t at;
 
-	while (low < high) {
-		const uint32_t middle = low + (high - low) / 2;
-
-		if (taken_cmp(&x->list[middle], &key) <= 0)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low && reaches_past(&x->list[low - 1], table, key.keys.start);
+	BISECT(at, x->n, taken_cmp(&x->list[at], &key) <= 0);
+	return at && reaches_past(&x->list[at - 1], table, key.keys.start);
 }

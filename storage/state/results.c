@@ -38,16 +38,6 @@ struct st_results {
 	struct list spare_results;
 };
 
-static struct list *
-new_buckets(struct arena *a, size_t n)
-{
-	struct list *b = NEW_N(a, struct list, n);
-
-	for (size_t i = 0; i < n; i++)
-		list_init(&b[i]);
-	return b;
-}
-
 struct st_results *
 st_results_new(struct arena *a, cl_stamp retry_window)
 {
@@ -56,7 +46,7 @@ st_results_new(struct arena *a, cl_stamp retry_window)
 	r->arena = a;
 	r->window = retry_window;
 	r->n_buckets = BUCKETS_MIN;
-	r->buckets = new_buckets(a, r->n_buckets);
+	r->buckets = list_array(a, r->n_buckets);
 	list_init(&r->by_age);
 	list_init(&r->touched);
 	list_init(&r->spare_sessions);
@@ -97,7 +87,7 @@ grow(struct st_results *r)
 	struct list *at;
 
 	r->n_buckets = n * 2;
-	r->buckets = new_buckets(r->arena, r->n_buckets);
+	r->buckets = list_array(r->arena, r->n_buckets);
 	for (size_t i = 0; i < n; i++)
 		while ((at = list_pop(&old[i]))) {
 			struct session *s =

@@ -5,16 +5,6 @@
 
 #define BUCKETS_MIN 16u
 
-static struct list *
-new_buckets(struct arena *a, size_t n)
-{
-	struct list *b = NEW_N(a, struct list, n);
-
-	for (size_t i = 0; i < n; i++)
-		list_init(&b[i]);
-	return b;
-}
-
 struct st_txns *
 st_txns_new(struct arena *parent, const struct st_txns_conf *conf)
 {
@@ -24,7 +14,7 @@ st_txns_new(struct arena *parent, const struct st_txns_conf *conf)
 	t->arena = a;
 	t->conf = *conf;
 	t->n_buckets = BUCKETS_MIN;
-	t->buckets = new_buckets(a, t->n_buckets);
+	t->buckets = list_array(a, t->n_buckets);
 	list_init(&t->parts);
 	list_init(&t->decisions);
 	list_init(&t->known);
@@ -153,7 +143,7 @@ grow(struct st_txns *t)
 	struct list *at;
 
 	t->n_buckets = n * 2;
-	t->buckets = new_buckets(t->arena, t->n_buckets);
+	t->buckets = list_array(t->arena, t->n_buckets);
 	for (size_t i = 0; i < n; i++)
 		while ((at = list_pop(&old[i]))) {
 			struct st_tx *x = LIST_ENTRY(at, struct st_tx, chain);

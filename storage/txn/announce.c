@@ -22,11 +22,11 @@ static bool
 locks_key_of(const struct st_lock_req *r, uint32_t table)
 {
 	for (uint32_t i = 0; i < r->n_runs; i++)
-		if (st_key_table(r->runs[i].first) <= table &&
-		    st_key_table(r->runs[i].last) >= table)
+		if (cl_key_table(r->runs[i].first) <= table &&
+		    cl_key_table(r->runs[i].last) >= table)
 			return true;
 	for (uint32_t i = 0; i < r->n; i++)
-		if (st_key_table(r->wants[i].key) == table)
+		if (cl_key_table(r->wants[i].key) == table)
 			return true;
 	return false;
 }
@@ -57,7 +57,7 @@ oldest_awaited(const struct st_prop *p, struct str table, struct str end)
 		const struct st_part *x = LIST_ENTRY(at, struct st_part, link);
 
 		if (after == CL_AFTER_LOCKS
-			? locks_key_of(&x->locks, st_key_table(table))
+			? locks_key_of(&x->locks, cl_key_table(table))
 			: locks_removed_key(&x->locks))
 			return x;
 	}
@@ -124,7 +124,7 @@ st_announce_finish(struct st_prop *p)
 		if (c->kind != CL_COND_SCHEMA)
 			continue;
 		if (p->m->conds[0].arg == CL_AFTER_LOCKS)
-			report_leases(p, st_key_table(c->key));
+			report_leases(p, cl_key_table(c->key));
 		if (!await_parts(p, c->key, upto)) {
 			p->out->outcome = CL_UNKNOWN;
 			p->out->leader = p->group->raft->leader;

@@ -6,7 +6,6 @@
 #include "cluster/key.h"
 #include "cluster/shape.h"
 #include "cluster/shards.h"
-#include "storage/txn/tablelocks.h"
 
 /* In the label of a hash: the key had a row. The other bits name the groups
  * that may own the key, so that a leader passes on few hashes of other groups.
@@ -37,7 +36,7 @@ bound_at(struct arena *a, uint32_t table, uint32_t slot, struct str pk)
 static struct cl_key_range
 shard_around(struct arena *a, const struct cl_catalog *c, struct str key)
 {
-	uint32_t table = st_key_table(key), placement;
+	uint32_t table = cl_key_table(key), placement;
 	uint16_t slot = cl_key_slot_of(key);
 	struct cl_span slots = {slot, slot};
 	struct cl_key_range rows = {STR_NONE, STR_NONE};
@@ -124,7 +123,7 @@ next_set(struct st_node *n, const struct st_lock_owner *by, struct str key,
 	for (struct list *at = x ? x->req.wait.next : sets->next; at != sets;
 	     at = at->next) {
 		x = LIST_ENTRY(at, struct st_held, req.wait);
-		if (x->use->table == st_key_table(key) &&
+		if (x->use->table == cl_key_table(key) &&
 		    x->req.set_lock >= lock &&
 		    st_lock_same_owner(x->req.by, by) &&
 		    (cl_key_set_has(x->req.set, XXH3_64bits(key.p, key.len)) ||
@@ -229,8 +228,8 @@ st_cover_parse(struct str key, struct cl_key_range *out)
 	out->end = cur_lenstr(&c);
 	return out->start.len >= CL_KEY_PREFIX &&
 	       out->end.len >= CL_KEY_PREFIX && table < UINT32_MAX - 1 &&
-	       st_key_table(out->start) == table &&
-	       st_key_table(out->end) - table <= 1;
+	       cl_key_table(out->start) == table &&
+	       cl_key_table(out->end) - table <= 1;
 }
 
 /* Returns whether the filter has selected any keys. */
@@ -357,7 +356,7 @@ st_escalated_install(
     struct st_tenure *t, struct st_holder *h, const struct cl_lock_copy *y)
 {
 	struct st_held *x = st_holder_set(
-	    t->node, h, st_key_table(y->key), y->lock, y->savepoint);
+	    t->node, h, cl_key_table(y->key), y->lock, y->savepoint);
 	struct cl_key_range keys;
 
 	t->node->rowlocks->n_copies += !x->copied;

@@ -10,7 +10,6 @@
 #include "storage/txn/lock_copy.h"
 #include "storage/txn/rowlocks_int.h"
 #include "storage/txn/settle.h"
-#include "storage/txn/tablelocks.h"
 
 #define FIRST_PAUSE_US 500u
 
@@ -254,7 +253,7 @@ claim_is_in(const struct st_tenure *t, const struct ordered_item *claim)
 	uint32_t of;
 
 	if (p && t->gid.slot < p->n_slots &&
-	    cl_catalog_rows_of(c, st_key_table(claim->key), &of) &&
+	    cl_catalog_rows_of(c, cl_key_table(claim->key), &of) &&
 	    of == t->gid.placement)
 		return cl_key_group(c, p, claim->key) == t->gid.slot;
 	return st_grant_is_valid(lock->grants, t);

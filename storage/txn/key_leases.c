@@ -6,7 +6,6 @@
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
 #include "storage/raft/lease.h"
-#include "storage/runtime/clock.h"
 #include "storage/txn/propose.h"
 #include "storage/txn/tablelocks.h"
 #include "storage/txn/tenure.h"
@@ -72,7 +71,7 @@ may_grant(const struct st_prop *p)
 {
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		const struct cl_cond *c = &p->m->conds[i];
-		uint32_t table = st_key_table(c->key);
+		uint32_t table = cl_key_table(c->key);
 
 		if (world_mono_us(p->node->world) <
 			table_of(p->node, table)->quiet_until_us ||
@@ -96,7 +95,7 @@ grant(struct st_prop *p)
 		l->ends = NEW_N(l->arena, cl_stamp, KEYS);
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		struct str key = p->m->conds[i].key;
-		struct table *t = table_of(p->node, st_key_table(key));
+		struct table *t = table_of(p->node, cl_key_table(key));
 
 		if (p->m->conds[i].kind != CL_COND_PRESENT)
 			continue;
@@ -182,7 +181,7 @@ keep_quiet(const struct st_node *n, struct table *t, uint64_t us)
 static cl_stamp
 note_removal(const struct st_node *n, struct str key)
 {
-	struct table *t = table_of(n, st_key_table(key));
+	struct table *t = table_of(n, cl_key_table(key));
 	cl_stamp end = t->end ? cl_stamp_min(t->end, *end_of(n, key)) : 0;
 
 	keep_quiet(n, t, end && end >= st_now(n) ? LONG_QUIET_US : QUIET_US);
@@ -250,7 +249,7 @@ void
 st_key_leases_await(struct st_node *n, struct str key)
 {
 	await_end(n, cl_stamp_max(note_removal(n, key),
-			 table_of(n, st_key_table(key))->inherited));
+			 table_of(n, cl_key_table(key))->inherited));
 }
 
 cl_stamp
@@ -306,7 +305,7 @@ removals_end(const struct st_prop *p)
 	for (uint32_t i = 0; p->node->rowlocks->leases->ends && i < m->n_writes;
 	     i++)
 		if (m->writes[i].kind == CL_WRITE_DELETE &&
-		    table_of(p->node, st_key_table(m->writes[i].key))->end)
+		    table_of(p->node, cl_key_table(m->writes[i].key))->end)
 			end = cl_stamp_max(
 			    end, note_removal(p->node, m->writes[i].key));
 	return end;

@@ -369,7 +369,7 @@ are_alike(const struct cl_lock_copy *x, const struct cl_lock_copy *y)
 {
 	return x->kind == y->kind && x->age == y->age && x->lock == y->lock &&
 	       x->savepoint == y->savepoint && str_eq(x->session, y->session) &&
-	       st_key_table(x->key) == st_key_table(y->key);
+	       cl_key_table(x->key) == cl_key_table(y->key);
 }
 
 void
@@ -384,7 +384,7 @@ st_copies_install(const struct st_copies *c, struct st_tenure *t)
 		n = 1;
 		if (y->kind == ST_COPY_LEASE) {
 			st_key_leases_inherit(
-			    t->node, st_key_table(y->key), y->token);
+			    t->node, cl_key_table(y->key), y->token);
 		} else if (y->kind == ST_COPY_SILENCE) {
 			install_silence(t->node, y, begun_us);
 		} else if (y->kind == ST_COPY_RIVAL) {

@@ -2,7 +2,6 @@
 
 #include "base/mutate.h"
 #include "cluster/row.h"
-#include "storage/raft/elect.h"
 #include "storage/runtime/clock.h"
 #include "storage/txn/propose.h"
 

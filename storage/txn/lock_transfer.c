@@ -11,7 +11,6 @@
 #include "storage/state/txns.h"
 #include "storage/txn/lock_copy.h"
 #include "storage/txn/lockmgr.h"
-#include "storage/txn/rowlocks_int.h"
 #include "storage/txn/tablelocks.h"
 
 /* The wait for a page in a planned change, and after a failure. */
@@ -112,7 +111,7 @@ arrives_ev(const struct st_key_filter *f, struct str key)
 {
 	const struct arriving *x = (const struct arriving *)f;
 	const struct cl_table *t =
-	    cl_catalog_table(x->catalog, st_key_table(key));
+	    cl_catalog_table(x->catalog, cl_key_table(key));
 	const struct cl_placement *source =
 	    t ? cl_catalog_placement(x->catalog, t->placement) : NULL;
 	const struct cl_shards *m;

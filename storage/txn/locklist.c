@@ -81,7 +81,7 @@ list_wait(struct st_lock_listing *l, const struct st_holder *h)
 	if (row)
 		lock = (struct cl_object_lock){.kind = CL_LOCK_ON_ROW,
 		    .mode = (uint8_t)row->wants[0].lock,
-		    .id = st_key_table(row->wants[0].key)};
+		    .id = cl_key_table(row->wants[0].key)};
 	else if (!blockers.n)
 		return;
 	info = st_lock_listing_add(l, &h->by, &lock);

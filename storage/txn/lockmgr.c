@@ -224,16 +224,6 @@ client_find(const struct st_lockmgr *m, const uint8_t *session)
 	return NULL;
 }
 
-static struct list *
-new_buckets(struct arena *a)
-{
-	struct list *buckets = NEW_N(a, struct list, BUCKETS);
-
-	for (uint32_t i = 0; i < BUCKETS; i++)
-		list_init(&buckets[i]);
-	return buckets;
-}
-
 static struct client *
 client_add(struct st_lockmgr *m, const uint8_t *session)
 {
@@ -242,8 +232,8 @@ client_add(struct st_lockmgr *m, const uint8_t *session)
 				  : NEW(m->node->arena, struct client);
 
 	if (!m->sessions) {
-		m->sessions = new_buckets(m->node->arena);
-		m->objects = new_buckets(m->node->arena);
+		m->sessions = list_array(m->node->arena, BUCKETS);
+		m->objects = list_array(m->node->arena, BUCKETS);
 	}
 	*c = (struct client){.by.of_session = true};
 	memcpy(c->by.session, session, sizeof c->by.session);

@@ -8,7 +8,6 @@
 #include "storage/raft/sickness.h"
 #include "storage/rows/derive.h"
 #include "storage/rows/index_cost.h"
-#include "storage/runtime/catalog.h"
 #include "storage/runtime/peer.h"
 #include "storage/state/key_runs.h"
 #include "storage/txn/precompute_int.h"
@@ -302,8 +301,8 @@ may_be_costly(
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_write *w = &writes[i];
 
-		if (table != st_key_table(w->key)) {
-			table = st_key_table(w->key);
+		if (table != cl_key_table(w->key)) {
+			table = cl_key_table(w->key);
 			cost = st_table_index_cost(c, table);
 			collated = st_table_is_collated(c, table);
 			any_row =
@@ -356,7 +355,7 @@ part_may_be_costly(const struct st_group *g, const struct st_part *p)
 		return may_be_costly(c, p->e.writes, p->e.n_writes);
 	for (uint32_t i = 0; i < p->locks.n_runs; i++) {
 		const struct st_key_run *keys = &p->locks.runs[i];
-		uint32_t table = st_key_table(keys->first);
+		uint32_t table = cl_key_table(keys->first);
 		enum st_index_cost cost = st_table_index_cost(c, table);
 
 		if (st_table_may_have_costly_text(c, table))

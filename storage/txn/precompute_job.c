@@ -310,7 +310,7 @@ note_writes(struct job *j, const struct cl_write *writes, uint32_t n)
 	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_write *w = &writes[i];
 		struct str pk = str_skip(w->key, CL_KEY_PREFIX);
-		uint32_t table = st_key_table(w->key);
+		uint32_t table = cl_key_table(w->key);
 		struct map *keys = map_get(j->tables, MAP_KEY(&table));
 
 		if (!st_write_changes_row(w))

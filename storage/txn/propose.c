@@ -193,7 +193,7 @@ check_shard(const struct st_prop *p, struct st_ownership *o, struct str key)
 	if (key.len == CL_KEY_PREFIX && !p->m->n_writes)
 		return CL_REFUSE_NONE;
 	if (!o->shards) {
-		*o = st_ownership_of(p->group, st_key_table(key));
+		*o = st_ownership_of(p->group, cl_key_table(key));
 		o->frozen |= st_drain_refuses_write(p);
 		/* The sender may know of a return that this node does not. */
 		if (cl_catalog_version(p->node->catalog.snap) < p->catalog &&
@@ -231,7 +231,7 @@ st_prop_tables(const struct st_prop *p)
 			return CL_REFUSE_CATALOG;
 		/* Most keys are of the table before them. */
 		if (!passed || memcmp(key.p, passed, sizeof(uint32_t)) != 0) {
-			why = check_table(p, st_key_table(key));
+			why = check_table(p, cl_key_table(key));
 			if (why)
 				break;
 			shards.shards = NULL;
@@ -279,7 +279,7 @@ check_schemas(const struct st_prop *p)
 		if (c->kind != CL_COND_SCHEMA || cl_cond_marks_drop(c))
 			continue;
 		t = cl_catalog_table(
-		    p->node->catalog.snap, st_key_table(c->key));
+		    p->node->catalog.snap, cl_key_table(c->key));
 		if (!t)
 			return CL_REFUSE_DROPPED;
 		if (cl_schema_version(c) != t->version ||
@@ -730,7 +730,7 @@ st_prop_schemas(struct st_prop *p, cl_stamp *stamp)
 		const struct cl_cond *c = &p->m->conds[i];
 
 		if (c->kind == CL_COND_SCHEMA &&
-		    !(raise_schema(p, st_key_table(c->key),
+		    !(raise_schema(p, cl_key_table(c->key),
 			  cl_schema_version(c), stamp) &&
 			raise_schema(p, CL_TABLE_ENTRY_FENCE,
 			    mutate("entry_write_unfenced")

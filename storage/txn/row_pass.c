@@ -83,7 +83,7 @@ only_touches(const struct cl_propose *m, uint32_t table)
 	bool touches = false, backfill = checks_versions(m);
 
 	for (uint32_t i = 0; i < m->n_writes; i++) {
-		if (st_key_table(m->writes[i].key) != table)
+		if (cl_key_table(m->writes[i].key) != table)
 			continue;
 		if (!keeps_values(&m->writes[i], backfill))
 			return false;
@@ -101,10 +101,10 @@ is_barred(struct st_node *n, struct st_row_pass *p, const struct cl_propose *m)
 	for (uint32_t i = 0; i < p->req.n; i++) {
 		const struct st_lock_want *w = &p->req.wants[i];
 
-		if (st_key_table(w->key) == passed ||
+		if (cl_key_table(w->key) == passed ||
 		    !st_barriers_block(n, &p->by, w->key, w->lock))
 			continue;
-		passed = st_key_table(w->key);
+		passed = cl_key_table(w->key);
 		if (only_touches(m, passed))
 			continue;
 		p->held = w->key;
@@ -189,7 +189,7 @@ st_rowlocks_holders(struct st_node *n, struct str key)
 			    LIST_ENTRY(at, struct st_holder, link);
 
 			if (st_holder_implies(
-				h, st_key_table(key), CL_ROW_EXCLUSIVE) &&
+				h, cl_key_table(key), CL_ROW_EXCLUSIVE) &&
 			    st_locks_has(
 				locks, &h->by, key, CL_ROW_NO_KEY_UPDATE))
 				return ST_ROW_WRITER;

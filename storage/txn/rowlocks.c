@@ -261,7 +261,7 @@ st_holders_evict(struct st_node *n, const struct st_blockers *blockers)
 static bool
 is_outcome(struct str key)
 {
-	return st_key_table(key) == CL_TABLE_OUTCOMES;
+	return cl_key_table(key) == CL_TABLE_OUTCOMES;
 }
 
 static enum cl_lock_mode
@@ -321,7 +321,7 @@ held_of(struct arena *a, struct st_holder *h, struct st_lock_want *wants,
 	if (count) {
 		x->grants = NEW_N(a, struct st_row_grant, x->req.n);
 		x->use = st_table_use(
-		    h, st_key_table(wants->key), cl_mode_of_row_lock(strength));
+		    h, cl_key_table(wants->key), cl_mode_of_row_lock(strength));
 		x->use->requests++;
 	}
 	list_push(&h->held, &x->link);
@@ -443,7 +443,7 @@ held_past_barriers(struct st_node *n, struct arena *a, struct st_holder *h,
     const struct cl_lock *m)
 {
 	struct st_held *x = held_new(n, a, h, m);
-	uint32_t table = m->n_points ? st_key_table(m->points->key) : 0;
+	uint32_t table = m->n_points ? cl_key_table(m->points->key) : 0;
 
 	if (!x->use && cl_mode_of_row_lock(m->strength) == CL_ROW_EXCLUSIVE &&
 	    st_holder_implies(h, table, CL_ROW_SHARE_MODE) &&
@@ -793,7 +793,7 @@ pass_barriers(struct st_node *n, struct st_holder *h, const struct cl_lock *m,
 
 	if (!m->n_points)
 		return CL_REFUSE_NONE;
-	what.table = st_key_table(m->points[0].key);
+	what.table = cl_key_table(m->points[0].key);
 	return st_barriers_await(n, h, &what, wait_end(n, m, deadline_us));
 }
 
@@ -999,7 +999,7 @@ static struct st_held *
 take_alike(struct st_node *n, struct arena *a, struct st_holder *h,
     const struct cl_lock_all *m, uint32_t at, uint32_t *next)
 {
-	uint32_t table = st_key_table(m->points[at].key);
+	uint32_t table = cl_key_table(m->points[at].key);
 	struct cl_lock some = {.strength = (uint8_t)strength_at(m, at),
 	    .savepoint = m->savepoint,
 	    .points = &m->points[at]};
@@ -1008,7 +1008,7 @@ take_alike(struct st_node *n, struct arena *a, struct st_holder *h,
 
 	for (*next = at; *next < m->n_points &&
 			 strength_at(m, *next) == strength_at(m, at) &&
-			 st_key_table(m->points[*next].key) == table;
+			 cl_key_table(m->points[*next].key) == table;
 	     ++*next)
 		some.n_points++;
 	x = held_past_barriers(n, a, h, &some);

@@ -240,7 +240,7 @@ st_barriers_block(struct st_node *n, const struct st_lock_owner *by,
     struct str key, unsigned strength)
 {
 	struct st_table_wait what = {
-	    .table = st_key_table(key), .mode = cl_mode_of_row_lock(strength)};
+	    .table = cl_key_table(key), .mode = cl_mode_of_row_lock(strength)};
 
 	return find_barriers(n, by, &what, NULL);
 }

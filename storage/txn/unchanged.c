@@ -4,7 +4,6 @@
 #include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/read_set.h"
-#include "cluster/row.h"
 #include "expr/digest.h"
 #include "expr/index.h"
 #include "expr/key_prefix.h"

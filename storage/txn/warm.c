@@ -97,8 +97,8 @@ entries_job(struct kv *kv, void *arg)
 		if ((w->kind != CL_WRITE_PUT && w->kind != CL_WRITE_DELETE) ||
 		    !changes_row(w) || cl_key_is_chunk(w->key))
 			continue;
-		if (table != st_key_table(w->key)) {
-			table = st_key_table(w->key);
+		if (table != cl_key_table(w->key)) {
+			table = cl_key_table(w->key);
 			arena_reset(j->arena);
 			st_indexes_open(
 			    &x, j->arena, j->catalog, table, j->group);
@@ -123,9 +123,9 @@ rows_job(struct kv *kv, void *arg)
 		if (!changes_row(w))
 			continue;
 		kv_prefetch(kv, KV_ROWS, w->key);
-		if (table == st_key_table(w->key))
+		if (table == cl_key_table(w->key))
 			continue;
-		table = st_key_table(w->key);
+		table = cl_key_table(w->key);
 		prefetch_history(kv, j->arena, table);
 		j->indexed |=
 		    cl_index_each(j->catalog, table, &(size_t){0}) != NULL;

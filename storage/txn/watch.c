@@ -4,7 +4,6 @@
 
 #include "base/mutate.h"
 #include "storage/raft/elect.h"
-#include "storage/runtime/clock.h"
 #include "storage/txn/key_leases.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
@@ -34,7 +33,7 @@ st_watches_new(struct arena *a)
 static uint64_t
 table_bit(struct str key)
 {
-	return 1ull << st_key_table(key) % 64;
+	return 1ull << cl_key_table(key) % 64;
 }
 
 static uint64_t *

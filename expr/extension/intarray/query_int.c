@@ -6,7 +6,6 @@
 #include "base/guard.h"
 #include "expr/extension/intarray/intarray.h"
 #include "expr/inverted/postfix.h"
-#include "expr/inverted/request.h"
 #include "expr/type_impl.h"
 
 #define NODE_BYTES 5u

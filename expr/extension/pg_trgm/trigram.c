@@ -7,10 +7,10 @@
 #include <unicode/uchar.h>
 
 #include "base/guard.h"
+#include "expr/fts/fts_int.h"
 #include "expr/text/text_int.h"
 
 #define WILDCARD       0u
-#define CRC_POLYNOMIAL 0xedb88320u
 #define INSERTION_MAX  64u /* insertion sort is faster up to here */
 #define PIECE_TRIGRAMS 4096u
 
@@ -27,21 +27,11 @@ ex_trigram_char(uint32_t c)
 	return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') ? c : ' ';
 }
 
-/* PostgreSQL's legacy CRC-32 combines the reflected table with left shifts, so
- * no library computes it. */
+/* Three bytes of PostgreSQL's legacy CRC-32, which no library computes. */
 static uint32_t
 hash_of(struct str bytes)
 {
-	uint32_t crc = UINT32_MAX;
-
-	for (size_t i = 0; i < bytes.len; i++) {
-		uint32_t entry = crc >> 24 ^ (uint8_t)bytes.p[i];
-
-		for (int bit = 0; bit < 8; bit++)
-			entry = entry >> 1 ^ (entry & 1) * CRC_POLYNOMIAL;
-		crc = entry ^ crc << 8;
-	}
-	return __builtin_bswap32(~crc) >> 8;
+	return __builtin_bswap32(ex_ts_checksum(bytes)) >> 8;
 }
 
 struct scanner {

@@ -2,7 +2,6 @@
 
 #include "cluster/oid.h"
 #include "cluster/publication.h"
-#include "cluster/roles.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/depend.h"
 #include "gateway/session/identity.h"

@@ -10,7 +10,6 @@
 #include "gateway/schema/pending_change.h"
 #include "gateway/schema/role_users.h"
 #include "gateway/session/identity.h"
-#include "sql/bind/user_type.h"
 #include "sql/print/print_object.h"
 
 /* More dependents than this are counted but not listed. */

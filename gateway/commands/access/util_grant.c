@@ -1,5 +1,4 @@
 #include "expr/extension/extension.h"
-#include "gateway/commands/access/role_commands.h"
 
 #include "cluster/catalog_link.h"
 #include "cluster/feature.h"

@@ -3,7 +3,6 @@
 #include "cluster/backup/reader.h"
 #include "cluster/holders.h"
 #include "cluster/remnants.h"
-#include "gateway/commands/cluster/cluster.h"
 #include "gateway/schema/change.h"
 #include "gateway/system/skaidb/pages.h"
 #include "gateway/worker/clock.h"

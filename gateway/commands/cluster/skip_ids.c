@@ -5,7 +5,6 @@
 #include "gateway/settings/settings.h"
 #include "gateway/system/caller.h"
 #include "gateway/txn/temp.h"
-#include "gateway/worker/worker.h"
 
 static struct err *
 decide(struct gw_change *ch, void *arg)

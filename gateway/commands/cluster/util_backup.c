@@ -4,7 +4,6 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/loss.h"
 #include "gateway/backup/backup.h"
-#include "gateway/backup/job.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/system/skaidb/virtual_int.h"
 #include "sql/bind/compatibility.h"
@@ -105,7 +104,7 @@ gw_util_backup(struct gw_session *s, struct gw_portal *p)
 	v = gw_rows_add(p->rows);
 	v[DIRECTORY] = val_str(EX_TEXT, arena_str(p->arena, str_c(d.path)));
 	v[TIME] = gw_virtual_time(cl_stamp_us(done.stamp));
-	v[ROWS] = gw_virtual_number(done.rows);
-	v[BYTES] = gw_virtual_number(done.bytes);
+	v[ROWS] = val_count(done.rows);
+	v[BYTES] = val_count(done.bytes);
 	return NULL;
 }

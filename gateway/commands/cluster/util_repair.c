@@ -10,7 +10,6 @@
 #include "gateway/commands/cluster/repair_pages.h"
 #include "gateway/commands/cluster/repair_recount.h"
 #include "gateway/task/phase.h"
-#include "gateway/worker/worker.h"
 
 #define PAUSE_US    200000u
 #define PATIENCE_US 5000000u /* with a node that does not answer */

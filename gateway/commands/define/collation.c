@@ -5,7 +5,6 @@
 #include "expr/text/tailoring.h"
 #include "gateway/commands/define/text_object.h"
 #include "gateway/kv/rules.h"
-#include "gateway/worker/worker.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/version.h"
 

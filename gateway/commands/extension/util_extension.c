@@ -1,12 +1,10 @@
 /* CREATE EXTENSION, and ALTER EXTENSION ... UPDATE, ADD and DROP. */
 #include "gateway/commands/extension/extension.h"
-#include "gateway/commands/index/index.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/membership.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
-#include "gateway/worker/worker.h"
 #include "sql/access/member.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/member_conflict.h"

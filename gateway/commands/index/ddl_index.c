@@ -18,7 +18,6 @@
 #include "gateway/schema/presplit.h"
 #include "gateway/task/task.h"
 #include "gateway/worker/view.h"
-#include "gateway/worker/worker.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/text_object.h"
 

@@ -2,7 +2,6 @@
  * the column, so that they follow it when it is renamed. */
 #include <math.h>
 
-#include "cluster/options.h"
 #include "expr/search/analyzer.h"
 #include "expr/search/search.h"
 #include "gateway/commands/index/index.h"

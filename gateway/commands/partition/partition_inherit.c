@@ -395,12 +395,6 @@ gw_partition_attach_index(struct gw_portal *p,
 
 /* ---- foreign keys ---- */
 
-static uint32_t
-foreign_oid(const struct cl_foreign *f)
-{
-	return f->oid ? f->oid : f->id;
-}
-
 const struct cl_foreign *
 gw_partition_foreign(
     const struct cl_catalog *c, const struct cl_table *t, uint32_t oid)
@@ -476,7 +470,8 @@ inherit_foreign(struct pair *x, const struct cl_foreign *f)
 	if (!own)
 		TRY(gw_ddl_alter_table(&x->p->stmt, x->a, x->child->id,
 		    &(struct gw_alteration){&gw_alter_add_foreign, &add}, 1));
-	return link_to(x, CL_FOREIGN, own ? own->id : add.id, foreign_oid(f));
+	return link_to(
+	    x, CL_FOREIGN, own ? own->id : add.id, cl_foreign_oid(f));
 }
 
 /* ---- checks ---- */
@@ -511,7 +506,7 @@ had_foreign(const struct pair *x, const struct cl_table *old, uint32_t oid)
 	size_t at = 0;
 
 	while (old && (f = cl_foreign_of(x->before, old->id, &at)))
-		if (foreign_oid(f) == oid)
+		if (cl_foreign_oid(f) == oid)
 			return true;
 	return false;
 }
@@ -528,9 +523,9 @@ inherit_all(struct pair *x, const struct cl_catalog *c)
 		old = &cl_relation_by_oid(x->before, cl_table_oid(t))->u.table;
 	for (size_t at = 0;
 	     x->foreign_keys && (f = cl_foreign_of(c, t->id, &at));)
-		if (!had_foreign(x, old, foreign_oid(f)) &&
+		if (!had_foreign(x, old, cl_foreign_oid(f)) &&
 		    !gw_partition_foreign(
-			x->p->env.catalog, x->child, foreign_oid(f)))
+			x->p->env.catalog, x->child, cl_foreign_oid(f)))
 			TRY(inherit_foreign(x, f));
 	if (x->foreign_keys)
 		return NULL;

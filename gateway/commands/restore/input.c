@@ -10,7 +10,6 @@
 #include "expr/large.h"
 #include "expr/pushdown/import.h"
 #include "expr/series/layout.h"
-#include "gateway/worker/worker.h"
 
 #define PAGE_BYTES (1u << 20) /* read between two checks for a cancel */
 
@@ -73,7 +72,7 @@ gw_input_sorter(struct gw_portal *p, struct arena *a)
 static const struct cl_table *
 table_of(const struct gw_backup_input *in, struct str key)
 {
-	uint32_t id = gw_input_table_id(key);
+	uint32_t id = cl_key_table(key);
 
 	return map_get(in->tables, MAP_KEY(&id));
 }
@@ -190,7 +189,7 @@ gw_input_lacks_rows(const struct gw_backup_input *in, uint32_t id)
 static bool
 is_omitted(const struct gw_backup_input *in, struct str key)
 {
-	const struct gap *g = gap_of(in, gw_input_table_id(key));
+	const struct gap *g = gap_of(in, cl_key_table(key));
 
 	return g &&
 	       cl_group_set_has(
@@ -251,7 +250,7 @@ gw_input_defer(struct gw_input_pass *x, struct str key, struct str value)
 	struct str pk = str_skip(key, CL_KEY_PREFIX);
 	bool chunk = cl_is_chunk(pk);
 	struct str owner = chunk ? cl_chunk_owner(pk) : pk;
-	uint32_t table = gw_input_table_id(key);
+	uint32_t table = cl_key_table(key);
 	struct val record;
 
 	map_put(x->deferred, MAP_KEY(&table), x);
@@ -278,7 +277,7 @@ static struct err *
 take_change(void *arg, struct str key, struct str value)
 {
 	struct gw_input_pass *x = arg;
-	uint32_t table = gw_input_table_id(key);
+	uint32_t table = cl_key_table(key);
 
 	ex_changes_add(x->filter, x->filter_bytes, key);
 	x->versions++;
@@ -297,7 +296,7 @@ gw_input_changes(const struct gw_input_pass *x, uint32_t table)
 struct err *
 gw_input_take(struct gw_input_pass *x, struct str key, struct str value)
 {
-	if (ex_changes_have(gw_input_changes(x, gw_input_table_id(key)), key) ||
+	if (ex_changes_have(gw_input_changes(x, cl_key_table(key)), key) ||
 	    cl_row_is_large(value) || cl_key_is_chunk(key) ||
 	    ex_is_series(table_of(x->in, key)))
 		return gw_input_defer(x, key, value);

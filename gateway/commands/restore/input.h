@@ -5,6 +5,7 @@
 
 #include "base/map.h"
 #include "cluster/backup/reader.h"
+#include "cluster/key.h"
 #include "gateway/session/portal.h"
 #include "sql/exec/spill/sorter.h"
 
@@ -57,14 +58,6 @@ struct err *gw_input_catalog(struct gw_portal *p, struct gw_backup_input *in,
 /* Returns a sorter of single bytea values, which lives in `a`. */
 struct sql_sorter *gw_input_sorter(struct gw_portal *p, struct arena *a);
 struct err *gw_input_malformed(struct arena *a, const struct cl_table *t);
-
-static inline uint32_t
-gw_input_table_id(struct str key)
-{
-	struct cur c = cur_of(key);
-
-	return cur_be32(&c);
-}
 
 /* Lets later passes read these tables although some of their shards were
  * unreachable, and leave out those. `c` is the backup's catalog. */

@@ -18,7 +18,6 @@
 #include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
 #include "gateway/worker/stats.h"
-#include "gateway/worker/worker.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/large_object.h"
 #include "sql/bind/user_type.h"
@@ -408,7 +407,7 @@ static struct err *
 convert_row(void *arg, struct str key, struct str value)
 {
 	struct load *l = arg;
-	struct target *t = target_of(l, gw_input_table_id(key));
+	struct target *t = target_of(l, cl_key_table(key));
 	struct val *read = NEW_N(l->row, struct val, t->n_ids);
 
 	l->seed = XXH3_64bits_withSeed(key.p, key.len, l->r->task->info.id);
@@ -422,7 +421,7 @@ static struct err *
 take_stored(void *arg, struct str key, struct str value)
 {
 	struct load *l = arg;
-	const struct cl_table *t = &target_of(l, gw_input_table_id(key))->from;
+	const struct cl_table *t = &target_of(l, cl_key_table(key))->from;
 
 	return ex_is_series(t) ? gw_samples_merge(l->samples, t, key, value)
 			       : convert_row(l, key, value);

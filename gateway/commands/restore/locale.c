@@ -1,7 +1,6 @@
 /* What RESTORE TABLE does about the locale of the database that gets the table.
  * Another locale is refused if stored keys or results may depend on it. Between
  * ICU's order and the built-in one, the load computes those results again. */
-#include "sql/bind/locale.h"
 #include "expr/extension/extension.h"
 #include "expr/property.h"
 #include "expr/text/collation.h"

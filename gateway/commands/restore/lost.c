@@ -12,7 +12,6 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/pending.h"
 #include "gateway/txn/temp.h"
-#include "gateway/worker/worker.h"
 
 struct repair {
 	struct gw_restore *restore;

@@ -13,7 +13,6 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/source_versions.h"
 #include "gateway/task/pause.h"
-#include "gateway/worker/worker.h"
 
 #define BATCH_ROWS 1024u
 /* A sequence skips so many values, but at most this part of those left. */
@@ -84,7 +83,7 @@ write_row(
 static struct target *
 target_of(const struct refill *x, struct str key)
 {
-	uint32_t id = gw_input_table_id(key);
+	uint32_t id = cl_key_table(key);
 	struct target *t = map_get(x->targets, MAP_KEY(&id));
 
 	return t && cl_is_lost(t->placement, id,

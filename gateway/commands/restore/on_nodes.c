@@ -192,7 +192,7 @@ is_row_of(const struct table *t, struct str key, struct str value)
 {
 	struct cl_row_head head;
 
-	return key.len >= CL_KEY_PREFIX && gw_input_table_id(key) == t->from &&
+	return key.len >= CL_KEY_PREFIX && cl_key_table(key) == t->from &&
 	       cl_row_head(value, &head);
 }
 
@@ -455,7 +455,7 @@ static struct err *
 take_row(void *arg, struct str key, struct str value)
 {
 	struct gw_importer *x = arg;
-	struct table *t = table_of(x, gw_input_table_id(key));
+	struct table *t = table_of(x, cl_key_table(key));
 	bool is_row = !cl_key_is_chunk(key);
 
 	note_passed(x, key);

@@ -8,7 +8,6 @@
 #include "gateway/txn/capture.h"
 #include "gateway/txn/commit.h"
 #include "gateway/worker/view.h"
-#include "gateway/worker/worker.h"
 
 static struct err *
 record_rows(struct gw_capturing *x, struct sql_scan *scan,

@@ -425,7 +425,7 @@ gw_util_restore(struct gw_session *s, struct gw_portal *p)
 	v[NAME] = val_str(EX_TEXT, arena_str(p->arena, r.name));
 	v[TIME] = gw_virtual_time(
 	    r.input ? cl_stamp_us(gw_input_source(r.input)->stamp) : 0);
-	v[TABLES] = gw_virtual_number(r.tables);
-	v[ROWS] = gw_virtual_number(r.rows);
+	v[TABLES] = val_count(r.tables);
+	v[ROWS] = val_count(r.rows);
 	return NULL;
 }

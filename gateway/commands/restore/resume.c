@@ -6,7 +6,6 @@
 #include "expr/func.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/worker/view.h"
-#include "gateway/worker/worker.h"
 #include "sql/print/print.h"
 
 #define STATE_FORMAT 1u

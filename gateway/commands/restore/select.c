@@ -9,7 +9,6 @@
 #include "gateway/schema/depend.h"
 #include "gateway/system/functions/definitions.h"
 #include "sql/bind/text_object.h"
-#include "sql/partition/tree.h"
 #include "sql/print/print_object.h"
 
 struct walk {

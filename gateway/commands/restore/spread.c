@@ -4,7 +4,6 @@
 #include "cluster/transfer.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/task/phase.h"
-#include "gateway/worker/worker.h"
 
 /* Of all lists, which share one entry of the catalog's log. */
 #define LISTS_BYTES (1u << 20)

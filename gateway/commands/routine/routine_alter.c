@@ -4,7 +4,6 @@
 #include "gateway/commands/table/alter.h"
 #include "gateway/commands/target.h"
 #include "gateway/commands/upgrade/upgrade.h"
-#include "gateway/schema/ddl_int.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/member_conflict.h"
 #include "sql/bind/system.h"

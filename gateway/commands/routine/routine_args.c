@@ -3,7 +3,6 @@
 #include "gateway/commands/create.h"
 #include "gateway/commands/routine/routine.h"
 #include "sql/bind/check.h"
-#include "sql/bind/literal.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"

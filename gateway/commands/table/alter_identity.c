@@ -1,6 +1,5 @@
 /* ADD, SET and DROP of a column's identity. */
 #include "cluster/catalog_link.h"
-#include "cluster/oid.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/ddl_grant.h"
 #include "sql/bind/check.h"

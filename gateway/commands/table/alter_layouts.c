@@ -3,7 +3,6 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/definition.h"
 #include "cluster/entry_table.h"
-#include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "expr/record/layout.h"
 #include "expr/record/stored.h"

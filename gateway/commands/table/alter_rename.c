@@ -1,13 +1,11 @@
 /* RENAME COLUMN. Rows, keys, foreign keys and views refer to a column by its
  * id. Only the texts of the table's own expressions have its name in them. */
-#include "cluster/oid.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/ddl_object.h"
 #include "gateway/schema/depend.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/stored_fields.h"
-#include "sql/bind/user_type.h"
 #include "sql/define/definition.h"
 
 static struct err *

@@ -9,7 +9,6 @@
 #include "gateway/schema/rebind.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/modify/series_rules.h"
-#include "sql/bind/user_type.h"
 
 /* ---- steps ---- */
 

@@ -3,7 +3,6 @@
  */
 #include <float.h>
 #include <limits.h>
-#include <stdlib.h>
 
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"

@@ -9,7 +9,6 @@
 #include "gateway/schema/pending.h"
 #include "gateway/schema/temp_users.h"
 #include "sql/bind/check.h"
-#include "sql/bind/user_type.h"
 #include "sql/define/column_expr.h"
 #include "sql/define/definition.h"
 #include "sql/print/print_object.h"
@@ -28,12 +27,6 @@ struct retypings {
 };
 
 /* ---- what needs no rewrite ---- */
-
-static bool
-is_plain_text(uint32_t type)
-{
-	return type == EX_TEXT || type == EX_VARCHAR;
-}
 
 /* Whether every value that fits the old typmod fits the new one unchanged. */
 static bool
@@ -61,8 +54,8 @@ typmod_widens(uint32_t type, int32_t from, int32_t to)
 static bool
 type_widens(const struct cl_column *from, const struct cl_column *to)
 {
-	return (from->type == to->type ||
-		   (is_plain_text(from->type) && is_plain_text(to->type))) &&
+	return (from->type == to->type || (ex_is_plain_text(from->type) &&
+					      ex_is_plain_text(to->type))) &&
 	       typmod_widens(to->type, from->typmod, to->typmod);
 }
 

@@ -10,7 +10,6 @@
 #include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
-#include "sql/bind/user_type.h"
 #include "sql/exec/modify/fields.h"
 #include "sql/routine/call.h"
 

@@ -16,7 +16,6 @@
 #include "gateway/system/caller.h"
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/worker/access.h"
-#include "gateway/worker/view.h"
 
 #define LOOK_US 500000u
 /* Without news for so long, it checks whether a node is down. */

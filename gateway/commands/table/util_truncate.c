@@ -5,7 +5,6 @@
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
-#include "gateway/commands/table/table.h"
 #include "gateway/replication/output.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/sequence/sequence.h"
@@ -13,7 +12,6 @@
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/txn/capture.h"
 #include "gateway/txn/temp.h"
-#include "gateway/worker/view.h"
 #include "sql/trigger/fire.h"
 
 static struct err *

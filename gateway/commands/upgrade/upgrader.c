@@ -16,7 +16,6 @@
 #include "gateway/replication/client.h"
 #include "gateway/replication/owner.h"
 #include "gateway/schema/change.h"
-#include "gateway/schema/pending.h"
 #include "gateway/system/skaidb/open_commits.h"
 #include "sql/bind/system.h"
 

@@ -94,12 +94,6 @@ text(struct listing *p, struct str s)
 	return val_str(EX_TEXT, arena_str(p->arena, s));
 }
 
-static struct val
-number(uint64_t n)
-{
-	return val_int(EX_INT8, (int64_t)n);
-}
-
 /* Names of columns, comma-separated; NULL without any. */
 static struct val
 column_names(struct listing *p, const struct cl_table *t, const uint32_t *ids,
@@ -176,12 +170,12 @@ table_row(
 	v[0] = text(p, t->name);
 	v[1] = text(p, schema ? schema->u.schema.name : STR_NONE);
 	v[2] = column_names(p, t, key.columns, key.n);
-	v[3] = number(replication_of(p, wanted));
+	v[3] = val_count(replication_of(p, wanted));
 	v[4] = pin_names(p, wanted);
 	v[5] = column_names(p, t, t->pkey, t->n_distribute);
-	v[6] = number(pl->n_slots ? cl_slot_to(&pl->slots[0], members) : 0);
-	v[7] = number(count.rows);
-	v[8] = number(count.bytes);
+	v[6] = val_count(pl->n_slots ? cl_slot_to(&pl->slots[0], members) : 0);
+	v[7] = val_count(count.rows);
+	v[8] = val_count(count.bytes);
 	v[9] = val_bool(
 	    t->goes_to || (cl_placement_moves_tables(pl) && !pl->finalized));
 	v[10] = val_str(EX_TEXT, str_c(sql_table_kind(t)));
@@ -390,28 +384,29 @@ member_row(struct listing *p, const struct cl_member *m,
 	struct val *v = gw_rows_add(p->rows);
 	bool known = info || seen->follows;
 
-	v[0] = number(m->id);
+	v[0] = val_count(m->id);
 	v[1] = text(p, m->alias);
 	v[2] = text(p, m->addr);
 	v[3] = m->zone.len ? text(p, m->zone) : val_null(EX_TEXT);
-	v[4] = number(m->level);
+	v[4] = val_count(m->level);
 	v[5] = text(p, !info            ? STR("down")
 		       : !info->serving ? STR("joining")
 		       : m->leaves      ? STR("leaving")
 		       : m->witness     ? STR("witness")
 					: STR("up"));
-	v[6] = number(m->witness && info ? info->held
+	v[6] =
+	    val_count(m->witness && info ? info->held
 					 : groups_held(p->env->catalog, m->id));
-	v[7] = info ? number(info->leading) : none;
-	v[8] = known ? number(seen->lag) : none;
+	v[7] = info ? val_count(info->leading) : none;
+	v[8] = known ? val_count(seen->lag) : none;
 	v[9] = known
 		   ? val_double(EX_FLOAT8, (double)(seen->lag_us / 1000) / 1e3)
 		   : val_null(EX_FLOAT8);
-	v[10] = info ? number(info->rows) : none;
-	v[11] = info ? number(info->bytes) : none;
-	v[12] =
-	    seen->heard_us == UINT64_MAX ? none : number(seen->heard_us / 1000);
-	v[13] = number(copies_moving(p->env->catalog, m->id));
+	v[10] = info ? val_count(info->rows) : none;
+	v[11] = info ? val_count(info->bytes) : none;
+	v[12] = seen->heard_us == UINT64_MAX ? none
+					     : val_count(seen->heard_us / 1000);
+	v[13] = val_count(copies_moving(p->env->catalog, m->id));
 	v[14] = problem.len ? text(p, problem) : val_null(EX_TEXT);
 }
 

@@ -9,7 +9,6 @@
 #include "gateway/schema/locked_read.h"
 #include "gateway/schema/pending.h"
 #include "gateway/session/session_locks.h"
-#include "gateway/worker/access.h"
 #include "gateway/worker/view.h"
 #include "sql/access/need.h"
 #include "sql/bind/new_refusal.h"

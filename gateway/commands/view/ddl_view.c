@@ -8,7 +8,6 @@
 #include "gateway/worker/access.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
-#include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
 
 static struct err *

@@ -1,7 +1,6 @@
 #include "gateway/session/txn/txn_schema.h"
 
 #include "base/mutate.h"
-#include "cluster/pending.h"
 #include "expr/extension/extension.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/session/session_int.h"

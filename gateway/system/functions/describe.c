@@ -12,7 +12,6 @@
 #include "sql/bind/extension.h"
 #include "sql/bind/operator.h"
 #include "sql/bind/text_object.h"
-#include "sql/bind/user_type.h"
 #include "sql/constraint/opclass.h"
 #include "sql/print/print.h"
 #include "sql/print/print_object.h"

@@ -1,7 +1,6 @@
 /* pg_extension_config_dump and pg_extension_update_paths. */
 #include "base/guard.h"
 #include "expr/extension/extension.h"
-#include "expr/scalar/system_types.h"
 #include "gateway/extension/package.h"
 #include "gateway/schema/membership.h"
 #include "gateway/system/caller.h"

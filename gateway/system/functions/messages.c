@@ -1,5 +1,4 @@
 /* pg_logical_emit_message: an entry of the journal that changes no row. */
-#include "cluster/feature.h"
 #include "expr/scalar/lsn.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/kv/snapshot.h"

@@ -2,7 +2,6 @@
  * A cluster has no single log, so its position is that of logical replication.
  */
 #include "expr/record/record.h"
-#include "expr/scalar/lsn.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/replication/lag.h"

@@ -4,7 +4,6 @@
 #include "expr/input_error.h"
 #include "expr/record/record.h"
 #include "expr/scalar/reg.h"
-#include "expr/scalar/system_types.h"
 #include "gateway/session/type_name.h"
 #include "gateway/system/relation.h"
 #include "sql/bind/user_type.h"

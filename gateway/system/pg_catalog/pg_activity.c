@@ -2,7 +2,6 @@
  * about the session's own connection. */
 #include "base/stream.h"
 #include "cluster/roles.h"
-#include "expr/scalar/system_types.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/counting.h"
 #include "gateway/session/identity.h"

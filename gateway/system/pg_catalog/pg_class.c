@@ -1,6 +1,5 @@
 /* pg_class, and what has one row for a relation of one kind: pg_index,
  * pg_sequence and pg_rewrite. */
-#include "cluster/options.h"
 #include "gateway/schema/table_options.h"
 #include "gateway/session/context.h"
 #include "gateway/system/acl.h"

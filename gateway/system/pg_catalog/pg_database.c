@@ -2,7 +2,6 @@
 #include "cluster/roles.h"
 #include "expr/text/tailoring.h"
 #include "gateway/system/acl.h"
-#include "gateway/system/pg_catalog/class.h"
 
 #define ENCODING_UTF8      6
 #define TABLESPACE_DEFAULT 1663u

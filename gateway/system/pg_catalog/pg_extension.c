@@ -1,7 +1,6 @@
 /* pg_extension, pg_init_privs and the views of the available extensions. */
 #include "base/guard.h"
 #include "cluster/extension_member.h"
-#include "cluster/oid.h"
 #include "gateway/extension/package.h"
 #include "gateway/schema/ddl_object.h"
 #include "gateway/session/context.h"

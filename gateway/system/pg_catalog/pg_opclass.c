@@ -3,7 +3,6 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "expr/scalar/reg.h"
-#include "expr/scalar/system_types.h"
 #include "expr/text/collation.h"
 #include "expr/text/tailoring.h"
 #include "gateway/system/pg_catalog/class.h"

@@ -1,5 +1,4 @@
 /* pg_settings, pg_db_role_setting and pg_prepared_statements. */
-#include "cluster/options.h"
 #include "expr/array/array.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/cursor.h"

@@ -10,7 +10,6 @@
 #include "expr/array/item.h"
 #include "expr/guarded.h"
 #include "gateway/system/caller.h"
-#include "gateway/worker/access.h"
 #include "sql/access/need.h"
 
 #define BATCH_TABLES 1024u
@@ -274,12 +273,6 @@ latest_of(const struct ex_ctx *ctx, struct val oid, struct cl_analysis *out)
 		    &(const struct cl_table *){&o->u.table}, 1);
 	*out = latest ? *latest : (struct cl_analysis){0};
 	return NULL;
-}
-
-static struct val
-as_count(uint64_t n)
-{
-	return val_int(EX_INT8, (int64_t)n);
 }
 
 static struct val

@@ -1,7 +1,6 @@
 /* pg_type, pg_enum and pg_range. */
 #include "base/utf8.h"
 #include "expr/geometry/shape.h"
-#include "expr/scalar/system_types.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/typmod_io.h"

@@ -8,7 +8,6 @@
 #include "gateway/stats/history.h"
 #include "gateway/system/caller.h"
 #include "gateway/worker/peer_renewal.h"
-#include "gateway/worker/worker.h"
 
 static bool
 reads_all(struct gw_session *s)

@@ -21,7 +21,8 @@ static const struct {
 } events[] = {{CL_TRIGGER_INSERT, "INSERT"}, {CL_TRIGGER_DELETE, "DELETE"},
     {CL_TRIGGER_UPDATE, "UPDATE"}, {CL_TRIGGER_TRUNCATE, "TRUNCATE"}};
 
-const struct cl_object *
+/* The table or view of a trigger, or NULL if the session does not see it. */
+static const struct cl_object *
 gw_trigger_relation(const struct sql_env *env, const struct cl_object *trigger)
 {
 	const struct cl_object *o =

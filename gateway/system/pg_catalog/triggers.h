@@ -6,10 +6,6 @@
 
 #define GW_PG_TRIGGER 2620u
 
-/* The table or view of a trigger, or NULL if the session does not see it. */
-const struct cl_object *gw_trigger_relation(
-    const struct sql_env *env, const struct cl_object *trigger);
-
 /* The OID of a constraint trigger's row in pg_constraint, or 0. */
 static inline uint32_t
 gw_trigger_constraint_oid(const struct cl_trigger *t)

@@ -28,12 +28,6 @@ gw_virtual_find(
 }
 
 struct val
-gw_virtual_number(uint64_t n)
-{
-	return val_int(EX_INT8, (int64_t)n);
-}
-
-struct val
 gw_virtual_time(uint64_t unix_us)
 {
 	return unix_us ? val_int(EX_TIMESTAMPTZ,
@@ -50,5 +44,5 @@ gw_virtual_age(const struct gw_stmt *s, cl_stamp since)
 
 	if (!since)
 		return val_null(EX_INT8);
-	return gw_virtual_number(now > since ? CL_STAMP_MS(now - since) : 0);
+	return val_count(now > since ? CL_STAMP_MS(now - since) : 0);
 }

@@ -66,8 +66,8 @@ add_row(
 	v[STARTED] = gw_virtual_time(s->started_us);
 	v[FINISHED] = gw_virtual_time(s->finished_us);
 	v[AS_OF] = gw_virtual_time(cl_stamp_us(s->as_of));
-	v[ROWS] = gw_virtual_number(s->rows);
-	v[BYTES] = gw_virtual_number(s->bytes);
+	v[ROWS] = val_count(s->rows);
+	v[BYTES] = val_count(s->bytes);
 	v[PROGRESS] = val_null(EX_FLOAT8);
 	if (s->state == GW_BACKUP_RUNNING)
 		v[PROGRESS] = val_double(EX_FLOAT8, s->permille / 1000.0);

@@ -53,14 +53,14 @@ led_by(struct val *v, const struct gw_group_fact *f)
 {
 	const struct cl_group_info *g = &f->info;
 
-	v[LEADER] = gw_virtual_number(f->leader);
-	v[ROUND] = gw_virtual_number(g->round);
-	v[LAST_INDEX] = gw_virtual_number(g->last);
-	v[COMMIT_INDEX] = gw_virtual_number(g->commit);
-	v[APPLIED_INDEX] = gw_virtual_number(g->applied);
-	v[LAG] = gw_virtual_number(g->commit - g->least);
-	v[INCOMPLETE] = gw_virtual_number(g->incomplete);
-	v[AGE_MS] = gw_virtual_number(g->lag_us / 1000);
+	v[LEADER] = val_count(f->leader);
+	v[ROUND] = val_count(g->round);
+	v[LAST_INDEX] = val_count(g->last);
+	v[COMMIT_INDEX] = val_count(g->commit);
+	v[APPLIED_INDEX] = val_count(g->applied);
+	v[LAG] = val_count(g->commit - g->least);
+	v[INCOMPLETE] = val_count(g->incomplete);
+	v[AGE_MS] = val_count(g->lag_us / 1000);
 }
 
 static struct err *
@@ -83,9 +83,9 @@ fill_groups(const struct sql_virtual *t, const struct sql_env *env,
 			    gw_facts_group(&facts, o->id, (uint16_t)i);
 			struct val *v = sql_virtual_add(out);
 
-			v[PLACEMENT] = gw_virtual_number(o->id);
-			v[SLOT] = gw_virtual_number(i);
-			v[EPOCH] = gw_virtual_number(g->epoch);
+			v[PLACEMENT] = val_count(o->id);
+			v[SLOT] = val_count(i);
+			v[EPOCH] = val_count(g->epoch);
 			v[MEMBERS] = members_text(a, g);
 			if (f && f->info.epoch == g->epoch)
 				led_by(v, f);
@@ -128,10 +128,10 @@ fill_ranges(const struct sql_virtual *t, const struct sql_env *env,
 			uint16_t last = cl_slot_number(span.last, slots);
 			struct val *v = sql_virtual_add(out);
 
-			v[0] = gw_virtual_number(o->id);
-			v[1] = gw_virtual_number(group);
-			v[2] = gw_virtual_number(first);
-			v[3] = gw_virtual_number(last);
+			v[0] = val_count(o->id);
+			v[1] = val_count(group);
+			v[2] = val_count(first);
+			v[3] = val_count(last);
 			v[4] = val_bool(first < last);
 		}
 	return NULL;

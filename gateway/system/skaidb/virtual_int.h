@@ -20,7 +20,6 @@ extern const struct sql_virtual gw_virtual_txnlog;
 const struct sql_virtual *gw_virtual_fkref(
     struct arena *a, const struct sql_env *env, const struct sql_name *name);
 
-struct val gw_virtual_number(uint64_t n);
 /* Converts Unix microseconds to a timestamptz, and 0 to NULL. */
 struct val gw_virtual_time(uint64_t unix_us);
 /* How long ago that stamp was, in milliseconds; NULL for none. */

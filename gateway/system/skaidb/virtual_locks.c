@@ -130,9 +130,9 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 		TRY(sql_foreign_key_text(a, env->ex, k, l->key, &key));
 		v[REFERENCED] =
 		    readable ? val_str(EX_TEXT, str_c(key)) : val_null(EX_TEXT);
-		v[SHARED] = gw_virtual_number(l->shared);
-		v[EXCLUSIVE] = gw_virtual_number(l->exclusive);
-		v[WAITING] = gw_virtual_number(l->waiting);
+		v[SHARED] = val_count(l->shared);
+		v[EXCLUSIVE] = val_count(l->exclusive);
+		v[WAITING] = val_count(l->waiting);
 		v[AGE_MS] = gw_virtual_age(stmt, l->age);
 	}
 	return NULL;

@@ -33,14 +33,14 @@ fill(const struct sql_virtual *t, const struct sql_env *env,
 		struct cl_stop_verdict verdict = cl_may_stop(a, survey, o->id);
 		struct val *v = sql_virtual_add(out);
 
-		v[ID] = gw_virtual_number(o->id);
+		v[ID] = val_count(o->id);
 		v[ALIAS] = val_str(EX_TEXT, arena_str(a, o->u.member.alias));
 		v[ADDRESS] = val_str(EX_TEXT, arena_str(a, o->u.member.addr));
 		v[MAY_STOP] = val_bool(!verdict.reason);
 		if (verdict.reason)
 			v[REASON] = val_str(EX_TEXT, str_c(verdict.reason));
-		v[WAITING] = gw_virtual_number(verdict.waiting);
-		v[UNPROTECTED] = gw_virtual_number(verdict.unprotected);
+		v[WAITING] = val_count(verdict.waiting);
+		v[UNPROTECTED] = val_count(verdict.unprotected);
 		TRY(gw_stmt_breathe(stmt, a));
 	}
 	return NULL;

@@ -38,17 +38,17 @@ add_node(struct val *v, struct arena *a, const struct cl_survey *s,
 	struct cl_repair_status status = cl_repair_status(a, s, m);
 	uint64_t down_us = cl_survey_down_us(s, m->id);
 
-	v[ID] = gw_virtual_number(m->id);
+	v[ID] = val_count(m->id);
 	v[ALIAS] = val_str(EX_TEXT, arena_str(a, m->alias));
 	v[STATE] = val_str(EX_TEXT, str_c(status.state));
 	if (status.reason.len)
 		v[REASON] = val_str(EX_TEXT, status.reason);
 	if (down_us)
-		v[DOWN] = gw_virtual_number(down_us / 1000000);
-	v[REBUILDING] = gw_virtual_number(status.rebuilding);
-	v[BLOCKED] = gw_virtual_number(status.blocked);
+		v[DOWN] = val_count(down_us / 1000000);
+	v[REBUILDING] = val_count(status.rebuilding);
+	v[BLOCKED] = val_count(status.blocked);
 	if (c->repair_after_s)
-		v[AFTER] = gw_virtual_number(c->repair_after_s);
+		v[AFTER] = val_count(c->repair_after_s);
 	v[MAINTENANCE] = val_bool(c->maintenance);
 }
 

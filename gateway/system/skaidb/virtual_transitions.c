@@ -2,6 +2,7 @@
 #include "base/map.h"
 #include "cluster/move_phase.h"
 #include "gateway/kv/source_int.h"
+#include "gateway/system/address.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/system/skaidb/survey.h"
 #include "gateway/system/skaidb/transition.h"
@@ -115,14 +116,8 @@ eta(const struct known *k, const struct cl_object *placement, uint64_t slots,
 	if (!slots_done || done < all * ETA_FROM || done > all ||
 	    (w && w->unknown) || k->now_ms < begun)
 		return val_null(EX_INT8);
-	return gw_virtual_number((uint64_t)((double)(k->now_ms - begun) *
-					    (all - done) / done / 1000));
-}
-
-static struct val
-text_or_null(struct str s)
-{
-	return s.len ? val_str(EX_TEXT, s) : val_null(EX_TEXT);
+	return val_count((uint64_t)((double)(k->now_ms - begun) * (all - done) /
+				    done / 1000));
 }
 
 static void
@@ -131,11 +126,11 @@ count_slots(struct val *v, struct arena *a, const struct known *k,
 {
 	struct gw_transition t = gw_transition_of(a, k->catalog, p, &k->groups);
 
-	v[SLOTS] = gw_virtual_number(t.slots);
-	v[SLOTS_DONE] = gw_virtual_number(t.done);
-	v[COPIES_MISSING] = gw_virtual_number(t.missing);
-	v[WAITS_FOR] = text_or_null(t.waits_for);
-	v[INCOMPLETE] = text_or_null(t.incomplete);
+	v[SLOTS] = val_count(t.slots);
+	v[SLOTS_DONE] = val_count(t.done);
+	v[COPIES_MISSING] = val_count(t.missing);
+	v[WAITS_FOR] = gw_text_or_null(t.waits_for);
+	v[INCOMPLETE] = gw_text_or_null(t.incomplete);
 	v[ETA] = t.waits_for.len
 		     ? val_null(EX_INT8)
 		     : eta(k, cl_find(k->catalog, CL_PLACEMENT, p->id), t.slots,
@@ -147,8 +142,8 @@ count_rows(struct val *v, const struct known *k, uint32_t table)
 {
 	struct gw_table_count c = gw_counts_find(k->counts, k->n_counts, table);
 
-	v[ROWS] = gw_virtual_number(c.rows);
-	v[BYTES] = gw_virtual_number(c.bytes);
+	v[ROWS] = val_count(c.rows);
+	v[BYTES] = val_count(c.bytes);
 }
 
 static void

@@ -259,15 +259,14 @@ add_row(const struct gw_stmt *stmt, struct arena *a, const struct txn *x,
 	v[NAME] = name_of(a, f);
 	v[STATE] = val_str(EX_TEXT, str_c(state_name(x->state)));
 	v[AGE_MS] = gw_virtual_age(stmt, x->age ? x->age : f->txn_stamp);
-	v[KEYS] = gw_virtual_number(x->keys);
-	v[WAITING] = gw_virtual_number(x->waiting);
+	v[KEYS] = val_count(x->keys);
+	v[WAITING] = val_count(x->waiting);
 	if (!f->txn_stamp)
 		return;
-	v[PLACEMENT] = gw_virtual_number(f->txn_placement);
-	v[SLOT] = gw_virtual_number(f->txn_slot);
-	v[GROUPS] =
-	    gw_virtual_number(x->groups > x->left ? x->groups : x->left);
-	v[SIZE] = gw_virtual_number(x->bytes);
+	v[PLACEMENT] = val_count(f->txn_placement);
+	v[SLOT] = val_count(f->txn_slot);
+	v[GROUPS] = val_count(x->groups > x->left ? x->groups : x->left);
+	v[SIZE] = val_count(x->bytes);
 }
 
 /* A block that is being committed is the transaction of its age: what its
@@ -387,12 +386,12 @@ fill_log(const struct sql_virtual *t, const struct sql_env *env,
 			continue;
 		v = sql_virtual_add(out);
 		v[LOG_NAME] = name_of(a, f);
-		v[LOG_STAMP] = gw_virtual_number(f->stamp);
-		v[LOG_PLACEMENT] = gw_virtual_number(f->placement);
-		v[LOG_SLOT] = gw_virtual_number(f->slot);
-		v[LOG_EPOCH] = gw_virtual_number(f->epoch);
+		v[LOG_STAMP] = val_count(f->stamp);
+		v[LOG_PLACEMENT] = val_count(f->placement);
+		v[LOG_SLOT] = val_count(f->slot);
+		v[LOG_EPOCH] = val_count(f->epoch);
 		v[LOG_STATE] = val_str(EX_TEXT, str_c(log_states[f->state]));
-		v[LOG_BYTES] = gw_virtual_number(f->bytes);
+		v[LOG_BYTES] = val_count(f->bytes);
 		v[LOG_AGE_MS] = gw_virtual_age(stmt, f->stamp);
 	}
 	return NULL;

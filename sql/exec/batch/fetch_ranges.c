@@ -311,18 +311,11 @@ read_rows(struct reading *g)
 static uint32_t
 rows_below(const struct reading *g, struct str key)
 {
-	uint32_t lo = 0, hi = g->n_rows;
+	uint32_t at;
 
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (str_cmp(g->keys[g->reverse ? g->n_rows - 1 - mid : mid],
-			key) < 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	BISECT(at, g->n_rows,
+	    str_cmp(g->keys[g->reverse ? g->n_rows - 1 - at : at], key) < 0);
+	return at;
 }
 
 static void

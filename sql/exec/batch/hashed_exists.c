@@ -8,7 +8,6 @@
 #include "sql/exec/key_set.h"
 #include "sql/exec/row_key.h"
 #include "sql/plan/estimate.h"
-#include "sql/plan/fallible.h"
 #include "sql/plan/goal.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/path.h"

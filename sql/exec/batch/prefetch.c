@@ -1,9 +1,6 @@
 /* Drives the trials of a batch, in passes, until none of them is pending. */
 #include "sql/exec/batch/batch_int.h"
 #include "sql/exec/spill/temp.h"
-#include "sql/plan/methods.h"
-#include "sql/plan/session_use.h"
-#include "sql/routine/effects.h"
 
 #define PENDING "03000" /* SQL statement not yet complete */
 /* Each level of nesting or of recursion takes one pass. */

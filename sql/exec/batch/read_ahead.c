@@ -1,5 +1,6 @@
 #include "sql/exec/batch/read_ahead.h"
 
+#include "base/order.h"
 #include "cluster/key.h"
 #include "cluster/scan_hints.h"
 #include "cluster/skip.h"
@@ -181,17 +182,10 @@ row_copy(struct arena *a, struct sql_row row, uint32_t n_columns)
 static uint32_t
 rows_below(const struct window *w, struct str key)
 {
-	uint32_t lo = 0, hi = w->n_rows;
+	uint32_t at;
 
-	while (lo < hi) {
-		uint32_t mid = lo + (hi - lo) / 2;
-
-		if (str_cmp(w->rows[mid].order, key) < 0)
-			lo = mid + 1;
-		else
-			hi = mid;
-	}
-	return lo;
+	BISECT(at, w->n_rows, str_cmp(w->rows[at].order, key) < 0);
+	return at;
 }
 
 /* Cuts *r to the part that the window has, from the end at which a scan begins.

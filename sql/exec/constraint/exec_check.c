@@ -9,7 +9,6 @@
 #include "sql/bind/compatibility.h"
 #include "sql/constraint/position.h"
 #include "sql/define/column_expr.h"
-#include "sql/define/computed.h"
 #include "sql/exec/exec_int.h"
 #include "sql/exec/modify/adopt.h"
 #include "sql/routine/computed_column.h"

@@ -10,7 +10,6 @@
 #include "cluster/key.h"
 #include "cluster/oid.h"
 #include "expr/index.h"
-#include "expr/table.h"
 #include "sql/bind/change.h"
 #include "sql/bind/compatibility.h"
 #include "sql/constraint/foreign_locale.h"
@@ -20,12 +19,6 @@
 #include "sql/trigger/fire.h"
 
 /* ---- a table's ---- */
-
-static uint32_t
-oid_of(const struct cl_foreign *f)
-{
-	return f->oid ? f->oid : f->id;
-}
 
 static struct err *
 tie_of(struct sql_exec *x, const struct cl_foreign *f, struct sql_tie **out)
@@ -39,8 +32,9 @@ tie_of(struct sql_exec *x, const struct cl_foreign *f, struct sql_tie **out)
 		return NULL;
 	t = NEW(x->arena, struct sql_tie);
 	TRY(sql_foreign_open_in(x->arena, x->env, f, &t->k));
-	t->waits = f->deferrable && sql_deferred_waits(x->env->deferred,
-					oid_of(f), f->initially_deferred);
+	t->waits =
+	    f->deferrable && sql_deferred_waits(x->env->deferred,
+				 cl_foreign_oid(f), f->initially_deferred);
 	t->needed = map_new(x->family->arena);
 	t->next = x->family->ties;
 	x->family->ties = t;
@@ -223,7 +217,7 @@ successor(const struct cl_catalog *c, const struct sql_foreign *k)
 	const struct cl_foreign *f;
 
 	for (size_t at = 0; child && (f = cl_foreign_of(c, child->id, &at));)
-		if (oid_of(f) == oid_of(k->f))
+		if (cl_foreign_oid(f) == cl_foreign_oid(k->f))
 			return f;
 	return NULL;
 }
@@ -291,7 +285,7 @@ struct err *
 sql_tie_defer(struct sql_exec *x, const struct sql_tie *t,
     enum sql_check_kind kind, struct str key)
 {
-	const struct sql_deferred_check check = {kind, oid_of(t->k->f),
+	const struct sql_deferred_check check = {kind, cl_foreign_oid(t->k->f),
 	    cl_table_oid(
 		kind == SQL_CHECK_CHILDREN ? t->k->parent : t->k->child),
 	    key};

@@ -6,6 +6,7 @@
  * is committed is the source's to see to: it relies on parents that were found
  * (sql_lock_req.stays), and looks for children again once it has locked the
  * keys that go. */
+#include "base/order.h"
 #include "cluster/oid.h"
 #include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_route.h"
@@ -109,17 +110,10 @@ first_unmet(struct sql_exec *x, struct sql_tie *t, const struct sql_need **out)
 static uint32_t
 needs_before(const struct sql_tie *t, uint64_t seq)
 {
-	uint32_t low = 0, high = t->n;
+	uint32_t at;
 
-	while (low < high) {
-		uint32_t middle = low + (high - low) / 2;
-
-		if (t->needs[middle].seq < seq)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	BISECT(at, t->n, t->needs[at].seq < seq);
+	return at;
 }
 
 /* Of the needs of all foreign keys with `seq` in [from, end). */

@@ -1,7 +1,6 @@
 #include "sql/exec/modify/adopt.h"
 
 #include "base/map.h"
-#include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
 #include "expr/record/layout.h"
 #include "sql/access/need.h"

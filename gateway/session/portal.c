@@ -10,6 +10,7 @@
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/journal.h"
 #include "gateway/schema/rebind.h"
+#include "gateway/session/command_event.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"

@@ -5,6 +5,7 @@
 #include "cluster/roles.h"
 #include "expr/agg/agg.h"
 #include "gateway/commands/access/large_object.h"
+#include "gateway/commands/access/role_commands.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_grant.h"

@@ -1,5 +1,6 @@
 /* CREATE EXTENSION, and ALTER EXTENSION ... UPDATE, ADD and DROP. */
 #include "gateway/commands/extension/extension.h"
+#include "gateway/commands/index/index.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/membership.h"

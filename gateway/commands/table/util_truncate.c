@@ -5,6 +5,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
+#include "gateway/commands/table/table.h"
 #include "gateway/replication/output.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/sequence/sequence.h"

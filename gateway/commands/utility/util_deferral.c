@@ -3,6 +3,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/commands/partition/partition.h"
+#include "gateway/commands/utility/utility.h"
 #include "gateway/schema/checks.h"
 #include "gateway/session/txn/txn_deferred.h"
 #include "sql/constraint/deferred_trigger.h"

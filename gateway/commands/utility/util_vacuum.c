@@ -9,6 +9,7 @@
 #include "gateway/commands/table/cluster_table.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/commands/utility/util_analyze.h"
+#include "gateway/commands/utility/utility.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_series.h"
 #include "gateway/lock/tablelock.h"

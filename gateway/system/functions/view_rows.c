@@ -1,5 +1,6 @@
 /* The functions on which PostgreSQL builds its system views. Tools call them
  * directly, so here they return the rows of those views. */
+#include "expr/scalar/system_types.h"
 #include "gateway/kv/source.h"
 #include "gateway/system/caller.h"
 #include "sql/exec/virtual_rows.h"

@@ -292,9 +292,9 @@ as_time(uint64_t us)
 		*out = as(latest.field);                                       \
 		return NULL;                                                   \
 	}
-FIELD(changes, as_count)
-FIELD(manual_count, as_count)
-FIELD(automatic_count, as_count)
+FIELD(changes, val_count)
+FIELD(manual_count, val_count)
+FIELD(automatic_count, val_count)
 FIELD(manual_us, as_time)
 FIELD(automatic_us, as_time)
 

@@ -303,6 +303,9 @@ def http_and_other_databases_follow_the_rule():
         equal((status, json.loads(text)["rows"]), (200, [["ann"]]))
         equal(request(s, "/metrics", "ann", ANN["password"])[0], 403)
         s.sql("grant pg_monitor to ann")
+        # The monitoring pages ask a cached catalog.
+        wait_for(lambda: request(s, "/metrics", "ann", ANN["password"])[0] != 403,
+                 30, "the grant to reach the monitoring pages")
         paths = ("/cluster", "/metrics", "/status")
         for path in paths:
             for user, password, status in (

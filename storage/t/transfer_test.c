@@ -902,7 +902,9 @@ checking(struct rig *r)
 
 		MUST(engine_run(nr.node->engine, ST_LANE_META, ENGINE_WRITE,
 			 lose_row_job, &key) == ENGINE_OK);
-		if (row == MOVES)
+		/* One trial proves nothing if its transfer ends before the
+		 * hold, or if the check waits for a lagging replica. */
+		for (int trial = 0; row == MOVES && trial < 3; trial++)
 			check_during_transfer();
 		CHECK(check_indexes() == 1);
 	}

@@ -81,6 +81,19 @@ read_error(struct arena *a, struct cur body, struct sim_pg_result *r)
 	}
 }
 
+/* The rows of several statements are kept together if they are equally wide. */
+static void
+read_description(struct cur body, struct sim_pg_result *r)
+{
+	uint16_t n = cur_be16(&body);
+
+	if (n != r->n_cols) {
+		r->n_rows = 0;
+		r->values = NULL;
+	}
+	r->n_cols = n;
+}
+
 static void
 read_row(struct arena *a, struct cur body, struct sim_pg_result *r)
 {
@@ -147,7 +160,7 @@ read_result(struct sim_pg *p, struct arena *a, uint64_t deadline_us,
 	while (read_message(p, a, deadline_us, &m)) {
 		switch (m.type) {
 		case 'T':
-			r->n_cols = cur_be16(&m.body);
+			read_description(m.body, r);
 			break;
 		case 'D':
 			read_row(a, m.body, r);

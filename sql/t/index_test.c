@@ -575,8 +575,9 @@ an_open_table_is_probed_for_every_form_of_a_value(void)
 		    "SELECT id, n, v FROM o WHERE %s ORDER BY id", conds[i]);
 
 		CHECK(same(&plain, &indexed, sql, true));
+		/* No index serves a range of the mixed column. */
 		CHECK((indexed.mem.last_index != 0 || indexed.mem.scans == 0) ==
-		      (strchr(conds[i], '>') == NULL));
+		      (strstr(conds[i], "v >") == NULL));
 	}
 	/* The gateway registers a new column before it binds the index. */
 	CHECK(strstr(fixture_run(&indexed, "CREATE INDEX ON o (w)"),

@@ -49,6 +49,7 @@ include wire/module.am
 include sql/module.am
 include storage/module.am
 include gateway/module.am
+include upgrade/module.am
 include skaidb/module.am
 include regress/module.am
 include contrib/module.am

@@ -213,7 +213,7 @@ struct cl_database {
 	bool is_template;
 	struct str acl; /* cluster/acl.h; empty: the default privileges */
 	struct cl_locale locale;
-	uint32_t kept_level; /* expr/upgrade/kept_level.h; 0: none */
+	uint32_t kept_level; /* upgrade/catalog/kept_level.h; 0: none */
 };
 
 struct cl_schema {

@@ -21,7 +21,7 @@
 #define CL_ZONED_FUNCTIONS_FROM 3100000u
 #define CL_ZONED_FUNCTIONS_TO   3109999u
 
-/* The forms of expr/upgrade/former.h. */
+/* The forms of upgrade/catalog/former.h. */
 #define CL_FORMER_FUNCTIONS_FROM 3110000u
 #define CL_FORMER_FUNCTIONS_TO   3110099u
 

@@ -8,8 +8,8 @@
 #include "expr/pushdown/encodable.h"
 #include "expr/scalar/system_types.h"
 #include "expr/stored_func.h"
-#include "expr/upgrade/former.h"
 #include "expr/user_type.h"
+#include "upgrade/catalog/former.h"
 
 static struct expr *
 node_new(struct arena *a, enum ex_node node, uint32_t type)

@@ -2,8 +2,8 @@
 
 #include "cluster/msg.h"
 #include "expr/type.h"
-#include "expr/upgrade/compat.h"
 #include "expr/user_type.h"
+#include "upgrade/catalog/compat.h"
 
 static uint32_t
 known_level(void)

@@ -7,8 +7,8 @@
 #include "cluster/settings.h"
 #include "expr/name_settings.h"
 #include "expr/op.h"
-#include "expr/upgrade/convert.h"
 #include "expr/xml/xml.h"
+#include "upgrade/catalog/convert.h"
 
 #define ENTRY(kind_, postgres_, level_, names_, ...)                           \
 	{.kind = (kind_),                                                      \

@@ -19,7 +19,6 @@
 #include "gateway/builtin.h"
 #include "gateway/commands/cluster/adopter.h"
 #include "gateway/commands/cluster/retentions.h"
-#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/replication/keeper.h"
 #include "gateway/sequence/forecast.h"
 #include "gateway/server_http.h"
@@ -40,6 +39,7 @@
 #include "gateway/worker/stats.h"
 #include "gateway/worker/threads.h"
 #include "sql/parse/parse.h"
+#include "upgrade/gateway/upgrade.h"
 
 #define SERVER_MAGIC  0x73727672u
 #define LISTENERS_MAX 16

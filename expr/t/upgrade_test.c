@@ -1,7 +1,7 @@
 /* Conversions of catalogs that only earlier releases can produce. */
-#include "expr/upgrade/compat.h"
-#include "expr/upgrade/convert.h"
 #include "regress/lib/cu.h"
+#include "upgrade/catalog/compat.h"
+#include "upgrade/catalog/convert.h"
 
 #define TABLES 1500u
 

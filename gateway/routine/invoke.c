@@ -1,8 +1,6 @@
 /* What surrounds the body of a routine: its activation, SECURITY DEFINER and
  * SET clauses. */
 #include "cluster/options.h"
-#include "expr/upgrade/compat.h"
-#include "expr/upgrade/former.h"
 #include "gateway/plpgsql/call.h"
 #include "gateway/routine/invocation.h"
 #include "gateway/routine/maintenance.h"
@@ -16,6 +14,8 @@
 #include "gateway/worker/view.h"
 #include "sql/ast/ast_trigger.h"
 #include "sql/bind/locale.h"
+#include "upgrade/catalog/compat.h"
+#include "upgrade/catalog/former.h"
 
 struct err *
 gw_results_add(struct gw_results *r, struct arena *a, struct val v)

@@ -8,7 +8,6 @@
 #include "expr/name_settings.h"
 #include "expr/new_names.h"
 #include "expr/text/locale.h"
-#include "expr/upgrade/compat.h"
 #include "gateway/auth/auth.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
@@ -18,6 +17,7 @@
 #include "gateway/settings/settings_identity.h"
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/options.h"
+#include "upgrade/catalog/compat.h"
 
 static void
 preset_authentication(struct gw_session *s, struct arena *a)

@@ -2,7 +2,6 @@
 
 #include "base/guard.h"
 #include "cluster/hierarchy.h"
-#include "expr/upgrade/convert.h"
 #include "gateway/plpgsql/call.h"
 #include "gateway/routine/routine.h"
 #include "gateway/session/identity.h"
@@ -17,6 +16,7 @@
 #include "sql/bind/user_type.h"
 #include "sql/bind/value.h"
 #include "sql/routine/call.h"
+#include "upgrade/catalog/convert.h"
 
 /* How long the catalog's leader is waited for when a label is unknown. */
 #define NEWS_US 3000000u

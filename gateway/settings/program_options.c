@@ -4,11 +4,11 @@
 
 #include "cluster/options.h"
 #include "cluster/settings.h"
-#include "expr/upgrade/compat.h"
-#include "expr/upgrade/kept_level.h"
 #include "gateway/settings/postgres_conf.h"
 #include "gateway/settings/settings_base.h"
 #include "gateway/system/skaidb/facts.h"
+#include "upgrade/catalog/compat.h"
+#include "upgrade/catalog/kept_level.h"
 
 #define CONFIRM_US 3000000u
 

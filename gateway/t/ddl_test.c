@@ -3,12 +3,12 @@
 #include "base/fiber.h"
 #include "cluster/publication.h"
 #include "gateway/commands/table/ddl_alter.h"
-#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/replication/slot.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/rebind.h"
 #include "gateway/t/bench_world.h"
 #include "regress/lib/cu.h"
+#include "upgrade/gateway/upgrade.h"
 
 static const struct cl_catalog *
 now(struct bench *b)

@@ -8,13 +8,13 @@
 #include "cluster/id_census.h"
 #include "cluster/oid.h"
 #include "cluster/system_column.h"
-#include "expr/upgrade/compat.h"
-#include "expr/upgrade/convert.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/txn/temp_fields.h"
 #include "gateway/txn/temp_nested.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
+#include "upgrade/catalog/compat.h"
+#include "upgrade/catalog/convert.h"
 
 /* What a row and a table take in the overlay besides keys and values. */
 #define ROW_WEIGHT   256u

@@ -14,7 +14,7 @@ OVERHEAD_CPU_SECONDS = 2
 # The tiers that test a folder most directly, beside its unit tests.
 TIERS_OF = {"base": {"sim"}, "cluster": {"sim"}, "storage": {"sim"}, "expr": {"sql"},
             "sql": {"sql"}, "gateway": {"clients", "sql"}, "wire": {"clients"},
-            "raft": {"sim"}, "skaidb": {"upgrade"}}
+            "raft": {"sim"}, "skaidb": {"upgrade"}, "upgrade": {"upgrade"}}
 
 
 def git(*arguments: str) -> list[str]:

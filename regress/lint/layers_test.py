@@ -67,6 +67,16 @@ def a_call_of_a_later_layer_needs_no_include_to_be_found() -> None:
 
 
 @claim
+def each_folder_of_upgrade_keeps_to_its_layer() -> None:
+    equal(report({
+        "upgrade/gateway/a.c": "void b(void); void a(void) { b(); }",
+        "upgrade/catalog/b.c": "void a(void); void b(void) { a(); }",
+        "upgrade/c.c": "void b(void); void c(void) { b(); }"}),
+          ["upgrade/c.c has no place in PART_OF of regress/lint/layers",
+           "upgrade/catalog/b.c calls a forbidden folder: a in upgrade/gateway/a.c"])
+
+
+@claim
 def an_address_and_a_variable_count_as_calls() -> None:
     equal(report({
         "storage/node.c": "int count = 1; void stop(void) {}",

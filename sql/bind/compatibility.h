@@ -5,8 +5,8 @@
 #ifndef SQL_BIND_COMPATIBILITY_H
 #define SQL_BIND_COMPATIBILITY_H
 
-#include "expr/upgrade/compat.h"
 #include "sql/sql.h"
+#include "upgrade/catalog/compat.h"
 
 #define SQL_COMPATIBILITY_SETTING EX_COMPAT_SETTING
 

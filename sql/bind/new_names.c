@@ -5,11 +5,11 @@
 #include "cluster/roles.h"
 #include "expr/name_settings.h"
 #include "expr/routines.h"
-#include "expr/upgrade/convert.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system.h"
 #include "sql/routine/resolve.h"
+#include "upgrade/catalog/convert.h"
 
 bool
 sql_prefers_user_objects(const struct sql_env *env)

@@ -3,10 +3,10 @@
 #include "cluster/feature.h"
 #include "expr/datetime/zoned.h"
 #include "expr/level.h"
-#include "expr/upgrade/former.h"
 #include "sql/plan/plan_int.h"
 #include "sql/rewrite/replace.h"
 #include "sql/routine/effects.h"
+#include "upgrade/catalog/former.h"
 
 static const struct ex_func *
 former_form(const struct expr *e)

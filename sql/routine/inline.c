@@ -2,7 +2,6 @@
  * replaced by that expression, so that the planner and the nodes can use it.
  * A set-returning function in FROM is replaced by its query likewise. */
 #include "expr/level.h"
-#include "expr/upgrade/compat.h"
 #include "sql/bind/check.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/locale.h"
@@ -13,6 +12,7 @@
 #include "sql/routine/effects.h"
 #include "sql/routine/inline_set.h"
 #include "sql/routine/resolve.h"
+#include "upgrade/catalog/compat.h"
 
 #define DEPTH_MAX 16
 /* Calls that are inlined into one call, at any depth. */

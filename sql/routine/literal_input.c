@@ -2,11 +2,11 @@
 
 #include "base/guard.h"
 #include "expr/level.h"
-#include "expr/upgrade/compat.h"
 #include "expr/user_type.h"
 #include "expr/xml/xml.h"
 #include "sql/bind/stored.h"
 #include "sql/routine/resolve.h"
+#include "upgrade/catalog/compat.h"
 
 /* The session's hook for user types, and the one that stands in for it. */
 struct substitution {

@@ -10,7 +10,6 @@
 #include "cluster/row.h"
 #include "cluster/succession.h"
 #include "expr/text/locale.h"
-#include "expr/upgrade/convert.h"
 #include "storage/member/bootstrap.h"
 #include "storage/member/catalog.h"
 #include "storage/member/seeds.h"
@@ -26,6 +25,7 @@
 #include "storage/runtime/peer.h"
 #include "storage/runtime/record.h"
 #include "storage/txn/propose.h"
+#include "upgrade/catalog/convert.h"
 
 #define CALL_US         5000000u
 #define PROPOSE_US      9000000u /* within st_propose_own's deadline */

@@ -1,13 +1,13 @@
 /* ALTER ROLE ... SET and ALTER DATABASE ... SET, and their RESET. */
 #include "expr/name_settings.h"
 #include "expr/new_names.h"
-#include "expr/upgrade/reach.h"
 #include "gateway/commands/access/role_commands.h"
 #include "gateway/schema/ddl_settings.h"
 #include "gateway/session/identity.h"
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
+#include "upgrade/catalog/reach.h"
 
 static struct err *
 find_role(struct gw_portal *p, const struct sql_alter_set *x, uint32_t *id)

@@ -5,12 +5,12 @@
 #include "cluster/zones.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/commands/cluster/declare_lost.h"
-#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/schema/table_options.h"
 #include "gateway/worker/worker.h"
+#include "upgrade/gateway/upgrade.h"
 
 /* ---- SET ---- */
 

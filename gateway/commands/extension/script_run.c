@@ -1,7 +1,6 @@
 /* Runs one script of an extension, as nested statements of CREATE EXTENSION or
  * ALTER EXTENSION. */
 #include "expr/func.h"
-#include "expr/upgrade/compat.h"
 #include "gateway/commands/extension/extension.h"
 #include "gateway/extension/script_text.h"
 #include "gateway/schema/membership.h"
@@ -10,6 +9,7 @@
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
+#include "upgrade/catalog/compat.h"
 
 struct running {
 	struct gw_portal *p;

@@ -13,7 +13,6 @@
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/commands/target.h"
-#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/affected.h"
@@ -31,6 +30,7 @@
 #include "sql/constraint/deferred.h"
 #include "sql/define/computed.h"
 #include "sql/partition/tree.h"
+#include "upgrade/gateway/upgrade.h"
 
 #define ATTEMPTS_MAX 8u /* for one table, after deadlocks */
 

@@ -5,11 +5,9 @@
 
 #include "base/mutate.h"
 #include "expr/datetime/datetime.h"
-#include "expr/upgrade/convert.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/restore/lost.h"
 #include "gateway/commands/restore/plan.h"
-#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/schema/pending_adopt.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/txn/txn_travel.h"
@@ -20,6 +18,8 @@
 #include "sql/ast/ast_restore.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/system.h"
+#include "upgrade/catalog/convert.h"
+#include "upgrade/gateway/upgrade.h"
 
 #define UNIX_EPOCH_US (DT_UNIX_DAYS * DT_DAY)
 #define TIME_MAX_US   (DT_DAY * 365 * 8000) /* fits a cluster timestamp */

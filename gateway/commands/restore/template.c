@@ -1,7 +1,7 @@
 /* A template is restored like a backup, but from the cluster's own catalog and
  * from a snapshot of its rows. */
 #include "gateway/commands/restore/template.h"
-#include "expr/upgrade/kept_level.h"
+#include "upgrade/catalog/kept_level.h"
 
 #include "cluster/catalog_link.h"
 #include "cluster/options.h"

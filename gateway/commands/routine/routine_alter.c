@@ -3,10 +3,10 @@
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/commands/target.h"
-#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/member_conflict.h"
 #include "sql/bind/system.h"
+#include "upgrade/gateway/upgrade.h"
 
 struct err *
 gw_routine_find(struct gw_portal *p, const struct sql_signature *sig,

@@ -1,8 +1,6 @@
 /* The catalog change that creates or replaces a routine. */
 #include "cluster/options.h"
-#include "expr/upgrade/compat.h"
 #include "gateway/commands/routine/routine.h"
-#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -14,6 +12,8 @@
 #include "sql/bind/version.h"
 #include "sql/routine/aggregate.h"
 #include "sql/routine/call.h"
+#include "upgrade/catalog/compat.h"
+#include "upgrade/gateway/upgrade.h"
 
 struct store {
 	struct gw_portal *p;

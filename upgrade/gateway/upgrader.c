@@ -1,7 +1,7 @@
 /* Carries out what the catalog says is left of a raise: batches of the
  * conversion, and then verifications and rebuilds. Each ends in a catalog
  * change, so any gateway can continue after a crash. */
-#include "gateway/commands/upgrade/upgrade.h"
+#include "upgrade/gateway/upgrade.h"
 
 #include "base/log.h"
 #include "cluster/catalog_kind.h"
@@ -9,15 +9,15 @@
 #include "expr/func.h"
 #include "expr/name_settings.h"
 #include "expr/new_names.h"
-#include "expr/upgrade/compat.h"
-#include "expr/upgrade/convert.h"
-#include "expr/upgrade/kept_level.h"
 #include "gateway/commands/command.h"
 #include "gateway/replication/client.h"
 #include "gateway/replication/owner.h"
 #include "gateway/schema/change.h"
 #include "gateway/system/skaidb/open_commits.h"
 #include "sql/bind/system.h"
+#include "upgrade/catalog/compat.h"
+#include "upgrade/catalog/convert.h"
+#include "upgrade/catalog/kept_level.h"
 
 #define LOCK_ID      1u /* of the owner's lock; no slot has this id */
 #define POLL_US      100000u

@@ -1,4 +1,4 @@
-#include "expr/upgrade/reach.h"
+#include "upgrade/catalog/reach.h"
 
 #include <ctype.h>
 
@@ -9,8 +9,8 @@
 #include "expr/extension/extension.h"
 #include "expr/new_names.h"
 #include "expr/op.h"
-#include "expr/upgrade/compat.h"
 #include "expr/user_type.h"
+#include "upgrade/catalog/compat.h"
 
 enum direction { USES, USED_BY, DIRECTIONS };
 

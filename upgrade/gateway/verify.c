@@ -5,7 +5,7 @@
  * the former level explain it, or can by a name's meaning. Any other is
  * reported and repairs nothing, and queries do without the indexes and the
  * pruning that are in doubt. */
-#include "gateway/commands/upgrade/upgrade.h"
+#include "upgrade/gateway/upgrade.h"
 
 #include "base/log.h"
 #include "cluster/catalog_kind.h"
@@ -14,9 +14,6 @@
 #include "cluster/oid.h"
 #include "cluster/options.h"
 #include "expr/domain.h"
-#include "expr/upgrade/compat.h"
-#include "expr/upgrade/convert.h"
-#include "expr/upgrade/reach.h"
 #include "expr/user_type.h"
 #include "gateway/replication/owner.h"
 #include "gateway/routine/maintenance.h"
@@ -30,6 +27,9 @@
 #include "sql/define/column_expr.h"
 #include "sql/define/computed.h"
 #include "sql/partition/tree.h"
+#include "upgrade/catalog/compat.h"
+#include "upgrade/catalog/convert.h"
+#include "upgrade/catalog/reach.h"
 
 /* The results on which the answers of queries depend. */
 #define RELIED_ON (CL_RESULT_INDEXES | CL_RESULT_PARTITIONS)

@@ -1,7 +1,7 @@
 /* Keeps the rules for values of EX_FORMER_VALUES where a session's setting does
  * not reach: at the nodes, and beside gateways of 0.4.0. */
-#ifndef EXPR_UPGRADE_FORMER_H
-#define EXPR_UPGRADE_FORMER_H
+#ifndef UPGRADE_CATALOG_FORMER_H
+#define UPGRADE_CATALOG_FORMER_H
 
 #include "expr/expr.h"
 

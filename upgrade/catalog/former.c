@@ -1,4 +1,4 @@
-#include "expr/upgrade/former.h"
+#include "upgrade/catalog/former.h"
 
 #include "base/guard.h"
 #include "cluster/level.h"
@@ -6,8 +6,8 @@
 #include "expr/cast_int.h"
 #include "expr/json/jsonpath.h"
 #include "expr/level.h"
-#include "expr/upgrade/compat.h"
 #include "expr/user_type.h"
+#include "upgrade/catalog/compat.h"
 
 #define PROVISIONAL STR("skaidb_upgrade.former_values")
 

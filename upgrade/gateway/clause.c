@@ -1,11 +1,11 @@
 /* Keeps a routine's compatibility level while tables store its results. */
-#include "gateway/commands/upgrade/upgrade.h"
+#include "upgrade/gateway/upgrade.h"
 
-#include "expr/upgrade/compat.h"
-#include "expr/upgrade/former.h"
-#include "expr/upgrade/reach.h"
 #include "gateway/commands/command.h"
 #include "sql/bind/system.h"
+#include "upgrade/catalog/compat.h"
+#include "upgrade/catalog/former.h"
+#include "upgrade/catalog/reach.h"
 
 static uint32_t
 level_of(struct arena *a, const struct cl_routine *f)

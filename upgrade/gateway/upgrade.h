@@ -1,7 +1,7 @@
 /* The gateway's part of raising the feature level
  * (doc/internals/level-raise.md). */
-#ifndef GATEWAY_COMMANDS_UPGRADE_UPGRADE_H
-#define GATEWAY_COMMANDS_UPGRADE_UPGRADE_H
+#ifndef UPGRADE_GATEWAY_UPGRADE_H
+#define UPGRADE_GATEWAY_UPGRADE_H
 
 #include "cluster/catalog.h"
 

@@ -1,7 +1,7 @@
 /* Converts catalog objects to a higher feature level
  * (doc/internals/level-raise.md). Nodes and gateways share this. */
-#ifndef EXPR_UPGRADE_CONVERT_H
-#define EXPR_UPGRADE_CONVERT_H
+#ifndef UPGRADE_CATALOG_CONVERT_H
+#define UPGRADE_CATALOG_CONVERT_H
 
 #include "cluster/ddl.h"
 

@@ -1,9 +1,9 @@
 /* The catalog change that raises or lowers the feature level. */
-#include "gateway/commands/upgrade/upgrade.h"
+#include "upgrade/gateway/upgrade.h"
 
-#include "expr/upgrade/convert.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/system/skaidb/facts.h"
+#include "upgrade/catalog/convert.h"
 
 static struct err *
 check_members(struct gw_change *ch, uint32_t level)

@@ -1,4 +1,4 @@
-#include "expr/upgrade/compat.h"
+#include "upgrade/catalog/compat.h"
 
 #include <ctype.h>
 

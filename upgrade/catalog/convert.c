@@ -1,4 +1,4 @@
-#include "expr/upgrade/convert.h"
+#include "upgrade/catalog/convert.h"
 
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
@@ -13,10 +13,10 @@
 #include "expr/name_settings.h"
 #include "expr/new_names.h"
 #include "expr/text/collation.h"
-#include "expr/upgrade/compat.h"
-#include "expr/upgrade/former.h"
-#include "expr/upgrade/kept_level.h"
-#include "expr/upgrade/reach.h"
+#include "upgrade/catalog/compat.h"
+#include "upgrade/catalog/former.h"
+#include "upgrade/catalog/kept_level.h"
+#include "upgrade/catalog/reach.h"
 
 /* Keeps one change well within the size of a log entry. */
 #define BATCH_BYTES (1u << 20)

@@ -4,7 +4,7 @@
  *
  * The functions run as the table's owner. So a search path gets only schemas in
  * which no role could gain privileges by that. */
-#include "gateway/commands/upgrade/upgrade.h"
+#include "upgrade/gateway/upgrade.h"
 
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
@@ -12,8 +12,8 @@
 #include "cluster/privilege.h"
 #include "cluster/roles.h"
 #include "expr/func.h"
-#include "expr/upgrade/reach.h"
 #include "gateway/schema/ddl_settings.h"
+#include "upgrade/catalog/reach.h"
 
 #define VARIANTS_MAX 8u /* of paths, and of stored defaults */
 

@@ -1,7 +1,7 @@
 /* Routines whose results depend on the feature level, and the SET clause that
  * fixes their level (doc/internals/level-raise.md). */
-#ifndef EXPR_UPGRADE_COMPAT_H
-#define EXPR_UPGRADE_COMPAT_H
+#ifndef UPGRADE_CATALOG_COMPAT_H
+#define UPGRADE_CATALOG_COMPAT_H
 
 #include "cluster/catalog.h"
 

@@ -2,8 +2,8 @@
  *
  * A node has no parser, so each word of a body counts as a use of every object
  * with that name in the database. Surplus edges cost only a verification. */
-#ifndef EXPR_UPGRADE_REACH_H
-#define EXPR_UPGRADE_REACH_H
+#ifndef UPGRADE_CATALOG_REACH_H
+#define UPGRADE_CATALOG_REACH_H
 
 #include "cluster/catalog.h"
 

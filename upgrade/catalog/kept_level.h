@@ -1,8 +1,8 @@
 /* The compatibility level that a database keeps through a raise of the feature
  * level (doc/internals/level-raise.md). It is the default of EX_COMPAT_SETTING
  * there, so every other source of that parameter takes precedence. */
-#ifndef EXPR_UPGRADE_KEPT_LEVEL_H
-#define EXPR_UPGRADE_KEPT_LEVEL_H
+#ifndef UPGRADE_CATALOG_KEPT_LEVEL_H
+#define UPGRADE_CATALOG_KEPT_LEVEL_H
 
 #include "cluster/catalog.h"
 

@@ -1,10 +1,10 @@
-#include "expr/upgrade/kept_level.h"
+#include "upgrade/catalog/kept_level.h"
 
 #include "cluster/feature.h"
 #include "cluster/msg.h"
 #include "cluster/options.h"
-#include "expr/upgrade/compat.h"
-#include "expr/upgrade/convert.h"
+#include "upgrade/catalog/compat.h"
+#include "upgrade/catalog/convert.h"
 
 uint32_t
 ex_release_level(uint32_t level)

@@ -2,12 +2,12 @@
  * written (doc/internals/stored-definitions.md). */
 #include "base/log.h"
 #include "cluster/catalog_kind.h"
-#include "expr/upgrade/convert.h"
-#include "gateway/commands/upgrade/upgrade.h"
 #include "gateway/schema/change.h"
 #include "gateway/session/portal.h"
 #include "sql/define/definition.h"
 #include "sql/print/print_object.h"
+#include "upgrade/catalog/convert.h"
+#include "upgrade/gateway/upgrade.h"
 
 /* One change binds so many objects, and stays well within a log entry. */
 #define BATCH_OBJECTS 100u

@@ -13,7 +13,8 @@ from runs import SIM, TOP, Result
 LIST = SIM / "mutants"
 # The check makes at most this many runs for a mutant.
 RUNS = 5
-CODE = "base raft cluster expr gateway regress/sim skaidb sql storage upgrade wire".split()
+CODE = ("base raft cluster expr gateway regress/sim skaidb sql storage upgrade "
+        "wire").split()
 
 
 def varied(seed: str, steps: int) -> str:

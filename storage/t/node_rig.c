@@ -113,8 +113,8 @@ nr_node_stop(struct node_rig *nr)
 
 /* ---- tables ---- */
 
-void
-nr_propose(struct node_rig *nr, struct cl_ddl *d)
+bool
+nr_try_propose(struct node_rig *nr, struct cl_ddl *d)
 {
 	struct cl_propose p = {.placement = 0};
 	struct cl_proposed out;
@@ -126,8 +126,17 @@ nr_propose(struct node_rig *nr, struct cl_ddl *d)
 	if (e)
 		fprintf(stderr, "%s\n", e->message);
 	MUST(e == NULL);
+	if (out.outcome == CL_FALSE)
+		return false;
 	MUST(out.outcome == CL_APPLIED);
 	MUST(cl_catalog_version(nr->node->catalog.snap) == out.index);
+	return true;
+}
+
+void
+nr_propose(struct node_rig *nr, struct cl_ddl *d)
+{
+	MUST(nr_try_propose(nr, d));
 }
 
 static void

@@ -45,6 +45,8 @@ void nr_node_stop(struct node_rig *nr);
 
 /* A change of the catalog, which has to succeed. */
 void nr_propose(struct node_rig *nr, struct cl_ddl *d);
+/* Returns false if a node has changed one of the objects meanwhile. */
+bool nr_try_propose(struct node_rig *nr, struct cl_ddl *d);
 /* A table t<id> (id bigint PRIMARY KEY, v text, n bigint). */
 const struct cl_table *nr_table(struct node_rig *nr, const char *name);
 void nr_drop_table(struct node_rig *nr, uint32_t id);

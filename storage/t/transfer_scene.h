@@ -55,7 +55,7 @@ owner(void)
 	return cl_key_group(catalog(), placement(), key_of(MOVES));
 }
 
-/* Both groups have slots, so the balancer takes no step. */
+/* Both groups have slots, so no carrier is needed. */
 static inline void
 begin_scene(void)
 {
@@ -65,6 +65,7 @@ begin_scene(void)
 
 	x = (struct scene){.table = NULL};
 	nr.conf.replication = 3;
+	nr.conf.shard_bytes = 1u << 30; /* for the longest time between plans */
 	nr.groups = GROUPS;
 	nr_node(&nr);
 	start_second(&x.second, "second", true);

@@ -28,8 +28,8 @@
 #include "storage/txn/rowlocks_int.h"
 #include "storage/txn/watch.h"
 
-static void
-begin_transfer(void)
+static bool
+try_to_begin(void)
 {
 	struct cl_ddl *d = cl_ddl_new(nr.r.arena, catalog());
 	struct cl_object o = *cl_ddl_find(d, CL_SHARDS, x.table->id);
@@ -39,7 +39,19 @@ begin_transfer(void)
 	o.u.shards.list = list;
 	cl_ddl_replace(d, &o);
 	cl_transfer_begin(d, CL_PLACEMENT_DEFAULT, list[1].group);
-	nr_propose(&nr, d);
+	return nr_try_propose(&nr, d);
+}
+
+/* On a slow machine, the shard balancer may take a step in between. */
+static void
+begin_transfer(void)
+{
+	for (int tries = 0;; tries++) {
+		MUST(tries < 10);
+		AWAIT(!cl_transfer_in_progress(placement()));
+		if (try_to_begin())
+			return;
+	}
 }
 
 /* A slow machine may have a transfer cancelled. */
@@ -866,6 +878,16 @@ check_indexes(void)
 	return (int64_t)(metric_total(M_NODE_INDEX_MENDED) - before);
 }
 
+/* The same, but it outlasts a transfer that the shard balancer has begun. */
+static int64_t
+finished_check(void)
+{
+	uint64_t before = metric_total(M_NODE_INDEX_MENDED);
+
+	AWAIT(check_indexes() >= 0);
+	return (int64_t)(metric_total(M_NODE_INDEX_MENDED) - before);
+}
+
 /* A rebuild would miss the entries of the shard that is leaving. */
 static void
 check_during_transfer(void)
@@ -898,7 +920,7 @@ checking(struct rig *r)
 	id = nr_index(&nr, &def);
 	MUST(nr_index_built(&nr, id) == CL_INDEX_PUBLIC);
 	transfer_to(AWAY);
-	CHECK(check_indexes() == 0);
+	CHECK(finished_check() == 0);
 	for (int row = MOVES; row >= STAYS; row--) {
 		struct str key = key_of(row);
 
@@ -906,7 +928,7 @@ checking(struct rig *r)
 			 lose_row_job, &key) == ENGINE_OK);
 		if (row == MOVES)
 			check_during_transfer();
-		CHECK(check_indexes() == 1);
+		CHECK(finished_check() == 1);
 	}
 	end_scene();
 }

@@ -321,8 +321,6 @@ learn(const struct gw_speculation *sp, uint32_t most, bool kept)
 	struct sql_pace *pace = sp->steps->pace;
 
 	pace->contended = state->contended;
-	if (!kept && !state->contended)
-		gw_guesses_distrust(sp->guesses);
 	/* Keys that depend on each other will do so again. */
 	if (!kept && state->doubtful && pace->penalty < PENALTY_CHAINED)
 		pace->penalty = PENALTY_CHAINED;

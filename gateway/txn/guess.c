@@ -168,9 +168,6 @@ use_row(struct gw_guesses *g, const struct cl_table *t, struct str key)
 
 	if (r->use.pass == g->pass)
 		return r;
-	/* The reads of a fixed snapshot are not checked again. */
-	if (!r->known && !g->fixed)
-		gw_guess_recall(g, r);
 	r->use = (struct gw_row_use){.pass = g->pass};
 	g->used_rows = arena_more(g->arena, g->used_rows, g->n_used_rows,
 	    &g->cap_used_rows, sizeof(struct gw_guess_row *));

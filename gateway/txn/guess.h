@@ -72,8 +72,5 @@ enum gw_verdict gw_guesses_fetch(struct gw_guesses *g, bool all);
 enum gw_verdict gw_guesses_confirm(struct gw_guesses *g);
 /* Makes the confirmed locks those of the transaction. Does not yield. */
 void gw_guesses_keep(struct gw_guesses *g);
-/* Drops the cached rows that a failed pass has used. A stale one could
- * otherwise end every later batch before it is checked. */
-void gw_guesses_distrust(struct gw_guesses *g);
 
 #endif

@@ -115,11 +115,8 @@ row_holds(struct gw_guesses *g, const struct gw_guess_row *r, struct str now)
 {
 	if (now.len ? r->use.absent : r->use.present)
 		return false;
-	if (!now.len || !r->known)
-		return true;
-	/* Comparing the bytes makes a cached row safe at any age. */
-	if (r->recalled ? str_eq(now, r->value) || mutate("guess_cache_trusted")
-			: gw_row_stamp(now) == gw_row_stamp(r->value))
+	if (!now.len || !r->known ||
+	    gw_row_stamp(now) == gw_row_stamp(r->value))
 		return true;
 	return !r->use.exact && same_columns(g->arena, r, now);
 }
@@ -133,11 +130,9 @@ rows_hold(struct gw_guesses *g, struct gw_guess_row **rows,
 
 	for (uint32_t i = 0; i < n; i++) {
 		gw_stmt_saw(g->outer, gw_row_stamp(now[i].value));
-		gw_guess_remember(g, rows[i], now[i].value);
 		if (row_holds(g, rows[i], now[i].value))
 			continue;
 		rows[i]->known = true;
-		rows[i]->recalled = false;
 		rows[i]->value = now[i].value;
 		all = false;
 	}

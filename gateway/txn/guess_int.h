@@ -1,5 +1,5 @@
-/* Shared by guess.c, which answers statements, guess_check.c, which sends the
- * requests, and guess_cache.c. */
+/* Shared by guess.c, which answers statements, and guess_check.c, which sends
+ * the requests. */
 #ifndef GATEWAY_TXN_GUESS_INT_H
 #define GATEWAY_TXN_GUESS_INT_H
 
@@ -24,7 +24,6 @@ struct gw_guess_row {
 	const struct cl_table *table;
 	struct str key;
 	bool known;
-	bool recalled;    /* the value is from the worker's cache */
 	struct str value; /* as stored; empty: there is no row */
 	struct gw_row_use use;
 };
@@ -80,11 +79,5 @@ bool gw_guess_fetch_rows(
     struct gw_guesses *g, struct gw_guess_row **rows, uint32_t n);
 bool gw_guess_fetch_ranges(
     struct gw_guesses *g, struct gw_guess_range **ranges, uint32_t n);
-
-/* Makes an unknown row known if the cache has a likely value. */
-void gw_guess_recall(struct gw_guesses *g, struct gw_guess_row *r);
-/* Tells the cache the row's newest value, which is empty if there is no row. */
-void gw_guess_remember(
-    struct gw_guesses *g, const struct gw_guess_row *r, struct str now);
 
 #endif

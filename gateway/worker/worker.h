@@ -63,8 +63,7 @@ struct gw_worker {
 	struct gw_analyzer *analyzer; /* analyze/; NULL before its first use */
 	void (*stop_analyzer)(struct gw_analyzer *z);
 	struct gw_snapshots *snapshots; /* kv/holds.c; NULL before the first */
-	struct gw_key_leases *key_leases;   /* txn/key_leases.c; may be NULL */
-	struct gw_guess_cache *guess_cache; /* txn/; may be NULL */
+	struct gw_key_leases *key_leases; /* txn/key_leases.c; may be NULL */
 	/* kv/parallel.c; both counts are of consecutive commits. */
 	struct gw_parallel_commits {
 		uint32_t successes, slow;

@@ -2,7 +2,6 @@
 """Counts the requests of loops, functions and triggers on several nodes, and
 checks that batching them changes neither waits nor locks."""
 import http.client
-import re
 from typing import Any
 
 from lib import Cluster, free_ports, main
@@ -242,79 +241,6 @@ def an_insert_locks_at_several_nodes_at_once() -> None:
                   "b int unique, c int unique, item int references item)")
     costs_at_most(1, "insert into wide select g, g, g, g, g "
                   "from generate_series(1, 8) g")
-
-
-PRICES = """
-create table price (id int primary key, n int, next int);
-insert into price select g, 10, 0 from generate_series(1, 12) g;
-select skaidb.split('price', 4);
-create function total() returns int language plpgsql as $$
-declare x int; s int := 0; begin %s return s; end $$;
-""" % "".join(f"select 1000 / n into x from price where id = {k}; "
-              "s := s + coalesce(x, -1);" for k in range(1, 13))
-
-
-def until_cached(cur: Any, total: int) -> None:
-    """Calls total() until it reads its rows in one round instead of two."""
-    def reads_once() -> bool:
-        del cur.connection.notices[:]
-        cur.execute("select total()")
-        equal(cur.fetchall(), [(total,)])
-        reads = [n for n in cur.connection.notices if "trace: read" in n]
-        return sum(int(re.search(r"(\d+) rows?", n)[1]) for n in reads) == 12
-
-    wait_for(reads_once, 60, "a batch reads each row once")
-
-
-@claim
-def unchanged_rows_are_read_once_and_never_stale() -> None:
-    for statement in PRICES.split(";\n", 3):
-        cluster.query(statement)
-    c = cluster.connect()
-    cur = c.cursor()
-    cur.execute("set skaidb.trace = on")
-    total = 1200
-    for change, after in [
-            ("update price set n = 20 where id = 3", 1150),
-            ("update price set next = 1 where id = 3", 1150),
-            ("alter table price add note text default 'new'", 1150),
-            ("delete from price where id = 5; insert into price values (5, 5)", 1250),
-            ("truncate price; insert into price select generate_series(1, 12), 1000",
-             12)]:
-        until_cached(cur, total)
-        cluster.query(change)
-        cur.execute("select total()")
-        total = after
-        equal(cur.fetchall(), [(total,)], change)
-    until_cached(cur, 12)
-    cur.execute("begin isolation level repeatable read; select")
-    cluster.query("delete from price where id = 7")
-    equal(cluster.query("select total()"), [(10,)])
-    cur.execute("select total()")
-    equal(cur.fetchall(), [(12,)], "the block's snapshot")
-    cur.execute("commit; begin; update price set n = 500 where id = 1; select total()")
-    equal(cur.fetchall(), [(11,)], "the block's own write")
-    c.close()
-
-
-@claim
-def a_stale_row_causes_no_error_and_leaves_the_cache() -> None:
-    cluster.query("""
-        truncate price; insert into price select generate_series(1, 12), 10, 0;
-        create function checked(bad int) returns int language plpgsql as $$
-        declare x int; s int := 0; begin for i in 1..12 loop
-            select 1 / (n - bad) into x from price where id = i; end loop;
-        return s; end $$""")
-    c = cluster.connect()
-    cur = c.cursor()
-    cur.execute("set skaidb.trace = on")
-    until_cached(cur, 1200)
-    cluster.query("update price set n = 20")
-    for _ in range(3):
-        cur.execute("select checked(10)")
-        equal(cur.fetchall(), [(0,)])
-    until_cached(cur, 600)
-    c.close()
 
 
 main(before)

@@ -48,15 +48,6 @@ static const char *const definitions[] = {
     "ELSE SELECT n INTO b FROM counter WHERE k = i; END IF; "
     "IF b < seen THEN RETURN false; END IF; seen := b; END LOOP; "
     "RETURN true; END $$",
-    /* Rarely changed, so the gateways cache its rows. */
-    "CREATE TABLE IF NOT EXISTS rate (k int PRIMARY KEY, n bigint)",
-    "INSERT INTO rate SELECT g, 0 FROM generate_series(0, 47) g "
-    "ON CONFLICT DO NOTHING",
-    "CREATE OR REPLACE FUNCTION is_fresh() RETURNS bool LANGUAGE plpgsql AS $$ "
-    "DECLARE seen bigint; b bigint; BEGIN SELECT max(n) INTO seen FROM rate; "
-    "FOR i IN 0..47 LOOP SELECT n INTO b FROM rate WHERE k = i; "
-    "IF i = 20 AND b < seen THEN RETURN false; END IF; END LOOP; "
-    "RETURN true; END $$",
     "CREATE OR REPLACE FUNCTION collides(o bigint) RETURNS bool "
     "LANGUAGE plpgsql AS $$ BEGIN FOR i IN -7..0 LOOP "
     "INSERT INTO counter VALUES (i * (o % 100000 + 1), 0); END LOOP; "
@@ -119,7 +110,7 @@ expect_true(struct client *c, const char *sql)
 static void
 work(struct client *c)
 {
-	uint64_t choice = rng_below(&c->rng, 14), started;
+	uint64_t choice = rng_below(&c->rng, 10), started;
 	struct sim_pg_result r;
 
 	if (choice < 3)
@@ -130,11 +121,7 @@ work(struct client *c)
 		expect_true(
 		    c, arena_printf(c->arena, "SELECT collides(%" PRIu64 ")",
 			   client_value(c)));
-	else if (choice < 10)
-		expect_true(c, "SELECT is_fresh()");
-	else if (client_query(c, &r, &started, "UPDATE %s",
-		     choice < 11 ? "rate SET n = n + 1 WHERE k = 20"
-				 : "counter SET n = n + 1"))
+	else if (client_query(c, &r, &started, "UPDATE counter SET n = n + 1"))
 		(void)client_went_well(c, &r);
 }
 

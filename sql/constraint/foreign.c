@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "base/map.h"
+#include "base/spill.h"
 #include "cluster/hierarchy.h"
 #include "cluster/key.h"
 #include "expr/guarded.h"
@@ -715,6 +716,9 @@ struct orphans {
 	struct sql_row *suspects;     /* whose parent has not been seen */
 	uint32_t n;
 	struct sql_position *position; /* may be NULL */
+	struct map *parents;           /* the keys that were found */
+	struct arena *parents_arena;
+	size_t parents_max; /* bytes; a small part of the session's memory */
 };
 
 static void
@@ -739,6 +743,33 @@ next_batch(struct orphans *o, struct arena *a, bool *more)
 	return NULL;
 }
 
+/* Reads only the parents that it has not found before. Writers already obey the
+ * constraint, so removing one of those cannot leave an orphan. */
+static struct err *
+find_parents(struct orphans *o, struct arena *a, const struct str *keys,
+    uint32_t n, bool *found)
+{
+	struct str *unread = NEW_N(a, struct str, n + 1);
+	uint32_t k = 0;
+
+	if (!o->parents || arena_bytes(o->parents_arena) > o->parents_max) {
+		arena_reset(o->parents_arena);
+		o->parents = map_new(o->parents_arena);
+	}
+	for (uint32_t i = 0; i < n; i++)
+		if (!map_get(o->parents, keys[i]))
+			map_put(o->parents, unread[k++] = keys[i], o);
+	if (k)
+		TRY((o->k->routes ? get_in_partitions : get_in_table)(o->k,
+		    o->src, a, (struct sql_get_req){0}, unread, k, found));
+	while (k--)
+		if (!found[k])
+			map_del(o->parents, unread[k]);
+	while (n--)
+		found[n] = map_get(o->parents, keys[n]) != NULL;
+	return NULL;
+}
+
 /* Those that have one are suspects no more. */
 static struct err *
 look_at_parents(struct orphans *o, struct arena *a)
@@ -757,9 +788,7 @@ look_at_parents(struct orphans *o, struct arena *a)
 		if (keys[i].len)
 			wanted[k++] = keys[i];
 	}
-	if (k)
-		TRY((o->k->routes ? get_in_partitions : get_in_table)(
-		    o->k, o->src, a, what, wanted, k, found));
+	TRY(find_parents(o, a, wanted, k, found));
 	if (o->k->equality)
 		TRY(recheck_all(o->k, o->src, a, what, rows, k, found));
 	o->n = k = 0;
@@ -802,6 +831,7 @@ find_orphan(struct orphans *o, struct arena *a, const struct val **out)
 	bool more = true;
 
 	o->suspects = NEW_N(a, struct sql_row, VALIDATE_BATCH);
+	o->parents_arena = arena_new(a, "parents");
 	while (more && !*out) {
 		struct str last;
 
@@ -824,13 +854,6 @@ find_orphan(struct orphans *o, struct arena *a, const struct val **out)
 
 struct err *
 sql_foreign_validate(struct arena *a, const struct sql_env *env,
-    const struct sql_foreign *k, struct sql_source *src)
-{
-	return sql_foreign_validate_from(a, env, k, src, NULL);
-}
-
-struct err *
-sql_foreign_validate_from(struct arena *a, const struct sql_env *env,
     const struct sql_foreign *k, struct sql_source *src,
     struct sql_position *from)
 {
@@ -843,6 +866,7 @@ sql_foreign_validate_from(struct arena *a, const struct sql_env *env,
 	o.children.what = (struct sql_scan_req){.table = k->child,
 	    .ordered = from != NULL,
 	    .start = from ? from->start : STR_NONE};
+	o.parents_max = env->spill ? env->spill->memory / 4 : 1u << 20;
 	ask_columns(own, &o.children, false);
 	e = src->ops->scan_open(src, own, &o.children.what, &o.children.scan);
 	if (!e) {

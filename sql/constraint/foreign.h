@@ -131,14 +131,11 @@ struct err *sql_children_unequal(const struct sql_foreign *k,
     bool *found);
 
 /* Looks at all children while others write; 23503 for the first that had no
- * parent at some moment. */
-struct err *sql_foreign_validate(struct arena *a, const struct sql_env *env,
-    const struct sql_foreign *k, struct sql_source *src);
-/* The same from a position, which may be NULL. */
+ * parent at some moment. `from` may be NULL. */
 struct sql_position;
-struct err *sql_foreign_validate_from(struct arena *a,
-    const struct sql_env *env, const struct sql_foreign *k,
-    struct sql_source *src, struct sql_position *from);
+struct err *sql_foreign_validate(struct arena *a, const struct sql_env *env,
+    const struct sql_foreign *k, struct sql_source *src,
+    struct sql_position *from);
 
 /* Does one of the table's foreign keys, or one that refers to it, look at the
  * column? */

@@ -138,7 +138,7 @@ validate_meets(const char *text, bool orphan)
 		m.calls = call;
 		m.f.mem.before_read = before_read;
 		e = sql_foreign_validate(
-		    m.f.arena, &m.f.env, k, &m.f.mem.source);
+		    m.f.arena, &m.f.env, k, &m.f.mem.source, NULL);
 		CHECK(orphan ? e && err_is(e, ERRCODE_FOREIGN_KEY_VIOLATION)
 			     : !e);
 		ran = m.calls == 0;
@@ -156,6 +156,37 @@ validate_finds_orphans_and_no_others_whoever_writes(void)
 	    "UPDATE c SET id = -id, p = 2; DELETE FROM p WHERE id = 1", false);
 	validate_meets("UPDATE c SET n = 1", true);
 	validate_meets("DELETE FROM c WHERE id = 1", true);
+}
+
+/* The children fill several batches, and the last one decides. */
+static void
+validate_reads_each_parent_once(void)
+{
+	for (int orphans = 0; orphans <= 1; orphans++) {
+		struct sql_foreign *k;
+		struct fixture f;
+		struct err *e;
+
+		fixture_init(&f);
+		fixture_run(&f, "CREATE TABLE p (id int PRIMARY KEY);"
+				"CREATE TABLE c (id int PRIMARY KEY, p int);"
+				"INSERT INTO p SELECT generate_series(0, 1499);"
+				"INSERT INTO c SELECT g, g % 1500 "
+				"FROM generate_series(1, 6000) g");
+		if (orphans)
+			fixture_run(&f, "INSERT INTO c VALUES (6001, 7), "
+					"(6002, 1500), (6003, 1500)");
+		const struct cl_foreign *key =
+		    fixture_refer(&f, "c", "p", "p", CL_NO_ACTION);
+
+		MUST(!sql_foreign_open(f.arena, &f.ex, f.catalog, key, &k));
+		memsource_count_reset(&f.mem);
+		e = sql_foreign_validate(
+		    f.arena, &f.env, k, &f.mem.source, NULL);
+		CHECK(orphans ? e && strstr(e->detail, "(p)=(1500)")
+			      : !e && f.mem.keys_got == 1500);
+		fixture_fini(&f);
+	}
 }
 
 /* ---- limits ---- */
@@ -193,5 +224,6 @@ CU_MAIN("foreign",
 	a_row_that_is_judged_again_needs_only_its_new_parent},
     {"validate_finds_orphans_and_no_others_whoever_writes",
 	validate_finds_orphans_and_no_others_whoever_writes},
+    {"validate_reads_each_parent_once", validate_reads_each_parent_once},
     {"an_endless_cascade_ends_with_time_or_memory",
 	an_endless_cascade_ends_with_time_or_memory})

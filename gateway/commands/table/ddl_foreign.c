@@ -643,7 +643,7 @@ validate(
 	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
 	if (o && !e) {
 		sql_foreign_choose_equality(a, c, k);
-		e = sql_foreign_validate_from(
+		e = sql_foreign_validate(
 		    a, env, k, gw_stmt_source(s, a, env), from);
 	}
 	s->as_role = role;

@@ -531,7 +531,7 @@ check_foreign_keys(struct running *x)
 				     cl_catalog_table(c, x->r->id), k->parent))
 			continue;
 		TRY(sql_foreign_validate(
-		    a, &x->env, k, gw_stmt_source(x->stmt, a, &x->env)));
+		    a, &x->env, k, gw_stmt_source(x->stmt, a, &x->env), NULL));
 	}
 	return NULL;
 }

@@ -553,8 +553,8 @@ check_foreign_keys(struct gw_direct_copy *c)
 
 		TRY(sql_foreign_open(a, c->env.ex, c->env.catalog, f, &k));
 		sql_foreign_choose_equality(a, c->env.catalog, k);
-		TRY(sql_foreign_validate(
-		    a, &c->env, k, gw_stmt_source(&c->p->stmt, a, &c->env)));
+		TRY(sql_foreign_validate(a, &c->env, k,
+		    gw_stmt_source(&c->p->stmt, a, &c->env), NULL));
 	}
 	return NULL;
 }

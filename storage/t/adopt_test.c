@@ -288,14 +288,23 @@ check_after_arrival(struct scene *x)
 	CHECK(x->target[FIRST]->applied_stamp > x->stamp);
 }
 
+/* The replica may campaign whenever the test waits, so each check ends that. */
+static bool
+is_idle_follower(struct st_group *g)
+{
+	st_group_step_down(g);
+	return g->raft->flushed == g->raft->last &&
+	       g->raft->votes_flushed == g->raft->votes;
+}
+
 /* Starts the replica's Raft again, from what it has stored. */
 static void
 forget_commit_index(struct st_group *g)
 {
-	const struct raft_status was = *g->raft;
+	struct raft_status was;
 
-	AWAIT(g->raft->flushed == was.last &&
-	      g->raft->votes_flushed == was.votes);
+	AWAIT(is_idle_follower(g));
+	was = *g->raft;
 	raft_open(g->core, g->node->id.member, g->node->id.incarnation,
 	    (struct raft_position){was.applied_term, was.applied},
 	    was.compacted);
@@ -315,7 +324,6 @@ check_repair(struct scene *x)
 	struct st_group *g = x->target[SECOND];
 
 	nr_node_stop(&nr);
-	st_group_step_down(g);
 	forget_commit_index(g);
 	st_group_release(g);
 	x->target[THIRD]->resync.running = false;

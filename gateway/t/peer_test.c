@@ -313,6 +313,27 @@ a_silent_node_opens_the_breaker_until_it_answers_a_ping(void)
 	bench_run(2, impatient, silent_body);
 }
 
+/* Each request is abandoned before the link's limit of silence. */
+static void
+abandoning_body(struct bench *b)
+{
+	struct gw_peer *p = peer_of(b, 2);
+	const char *why = NULL;
+
+	CHECK(ask(b, 2, SECOND, &why) == GW_OK);
+	b->store.nodes[1]->deaf = true;
+	CHECK(ask(b, 2, 70000, &why) == GW_UNKNOWN);
+	CHECK(!gw_peer_lost(p, CL_MSG_READ));
+	CHECK(ask(b, 2, 70000, &why) == GW_UNKNOWN);
+	CHECK(gw_peer_lost(p, CL_MSG_READ));
+}
+
+static void
+silence_counts_across_abandoned_requests(void)
+{
+	bench_run(2, impatient, abandoning_body);
+}
+
 /* It has something to do, and does not get to it. */
 static void
 compute_fiber(void *arg)
@@ -703,6 +724,8 @@ CU_MAIN("peer",
 	who_did_not_listen_calls_nobody_silent},
     {"a_silent_node_opens_the_breaker_until_it_answers_a_ping",
 	a_silent_node_opens_the_breaker_until_it_answers_a_ping},
+    {"silence_counts_across_abandoned_requests",
+	silence_counts_across_abandoned_requests},
     {"a_broken_link_replays_nothing", a_broken_link_replays_nothing},
     {"requests_beyond_the_limit_wait_unsent",
 	requests_beyond_the_limit_wait_unsent},

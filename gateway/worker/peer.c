@@ -681,6 +681,10 @@ gw_call_answer(struct gw_link *l, const struct cl_frame *f)
 void
 gw_call_abandon(struct gw_call *c, const char *why)
 {
+	/* Otherwise impatient callers would keep restarting the link's timer,
+	 * and none would learn that the node is silent. */
+	if (c->state == GW_CALL_SENT && !mutate("abandoned_call_unwatched"))
+		c->on->owes = true;
 	if (c->state == GW_CALL_WAITING)
 		call_end(c, GW_NOT_SENT, why);
 	else if (c->state == GW_CALL_SENT)

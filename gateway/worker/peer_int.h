@@ -66,6 +66,7 @@ struct gw_link {
 	uint64_t timed_request,
 	    timed_us;   /* a short one in flight, and when it was sent */
 	bool suspected; /* it must answer a PING, even without requests */
+	bool owes; /* likewise: a request was abandoned since the last frame */
 	uint32_t inflight;
 	uint32_t n_waiting;
 	struct list sent[GW_LINK_BUCKETS]; /* by request id */

@@ -93,7 +93,7 @@ void
 gw_link_watch(struct gw_link *l)
 {
 	ASSERT(l->state == GW_LINK_UP);
-	if (!l->suspected)
+	if (!l->suspected && !l->owes)
 		link_expect(l, l->peer->all->conf.ping_us);
 }
 
@@ -111,7 +111,7 @@ link_suspect(struct gw_link *l)
 {
 	if (l->state != GW_LINK_UP) {
 		gw_link_want(l);
-	} else if (!l->inflight && !l->suspected) {
+	} else if (!l->inflight && !l->suspected && !l->owes) {
 		gw_link_watch(l);
 		l->suspected = true;
 		link_ping(l);
@@ -139,7 +139,7 @@ link_check_silence(struct gw_link *l)
 	const struct gw_peer_conf *c = &l->peer->all->conf;
 	uint64_t silent = world_watch_us(l->peer->all->world) - l->heard_us;
 
-	if (!l->inflight && !l->suspected)
+	if (!l->inflight && !l->suspected && !l->owes)
 		return;
 	if (silent >= c->silence_us) {
 		metric_inc(M_GW_LINKS_SILENT);
@@ -208,7 +208,7 @@ link_down(struct gw_link *l, enum gw_link_state to, const char *why)
 	(void)snprintf(l->why, sizeof l->why, "%s", why);
 	l->conn = NULL;
 	l->ping_request = 0;
-	l->suspected = l->securing = false;
+	l->suspected = l->owes = l->securing = false;
 	timer_clear(w, &l->timer);
 	link_move(l, to);
 	if (conn)
@@ -575,7 +575,7 @@ link_note(struct gw_link *l, const struct cl_frame *f)
 		    now > l->heard_us + last_us[0] + CL_ROUTE_LATE_US;
 
 	l->heard_us = now;
-	l->suspected = false;
+	l->suspected = l->owes = false;
 	l->peer->latency.overdue = false;
 	if (f->request == l->timed_request && f->request) {
 		gw_latency_note(

@@ -543,8 +543,28 @@ take_callback(struct peer *p, struct arena *a, uint64_t deadline_us)
 	return NULL;
 }
 
+/* As cond_wait, but the deadline also comes when the `watched` member (0: none)
+ * falls silent. It may return WAKE_EVENT without a signal. A member that was
+ * silent before is the caller's last resort, and gets the whole time. */
+static enum wake
+await_member(
+    struct st_node *n, struct cond *c, uint32_t watched, uint64_t deadline_us)
+{
+	uint64_t next = world_mono_us(n->world) + WATCH_US;
+	enum wake w;
+
+	if (!watched || next >= deadline_us ||
+	    !st_member_addr(n, watched).len || st_link_silenced(n, watched) ||
+	    mutate("silenced_node_polled"))
+		return cond_wait(c, deadline_us);
+	w = cond_wait(c, next);
+	return w == WAKE_DEADLINE && !st_link_silenced(n, watched) ? WAKE_EVENT
+								   : w;
+}
+
 static struct err *
-connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
+connect_peer(
+    struct peer *p, struct arena *a, uint32_t watched, uint64_t deadline_us)
 {
 	struct st_node *n = p->node;
 	bool pauses = world_mono_us(n->world) < p->next_dial_us;
@@ -577,7 +597,8 @@ connect_peer(struct peer *p, struct arena *a, uint64_t deadline_us)
 			return ERR(a, p->why_code,
 			    "could not connect to node %s: %s", p->addr,
 			    p->why_text);
-		if (cond_wait(&p->changed, deadline_us) == WAKE_EVENT)
+		if (await_member(n, &p->changed, watched, deadline_us) ==
+		    WAKE_EVENT)
 			continue;
 		if (world_mono_us(n->world) >= p->dial_until_us)
 			drop_route(p, "the handshake timed out");
@@ -611,7 +632,7 @@ renew_fiber(void *arg)
 	struct arena *a = arena_new(n->arena, "renewal");
 
 	if (n->state == ST_NODE_SERVING &&
-	    !connect_peer(next, a, world_mono_us(n->world) + RENEW_US) &&
+	    !connect_peer(next, a, 0, world_mono_us(n->world) + RENEW_US) &&
 	    p->state == PEER_OPEN && p->member == next->member) {
 		next->renewal = p->renewal;
 		next->beat_us = p->beat_us;
@@ -720,27 +741,6 @@ is_watched(enum cl_msg_kind kind)
 	       kind == CL_MSG_OUTCOME_GET || kind == CL_MSG_PRECOMPUTE;
 }
 
-static enum wake
-await_answer(
-    struct peer *p, struct call *c, enum cl_msg_kind kind, uint64_t deadline_us)
-{
-	while (is_watched(kind) && p->member &&
-	       st_member_addr(p->node, p->member).len &&
-	       !mutate("silenced_node_polled")) {
-		uint64_t next = world_mono_us(p->node->world) + WATCH_US;
-		enum wake w;
-
-		/* A node that was silent before is the last resort. */
-		if (next >= deadline_us || st_link_silenced(p->node, p->member))
-			break;
-		w = cond_wait(&c->done, next);
-		if (w != WAKE_DEADLINE || c->answered ||
-		    st_link_silenced(p->node, p->member))
-			return w;
-	}
-	return cond_wait(&c->done, deadline_us);
-}
-
 /* Whether the connection has reached a member that advertises another address.
  * An outdated DNS record does that, and only a new connection resolves the name
  * again. */
@@ -768,7 +768,7 @@ call_at(struct peer *p, struct arena *a, uint32_t member, enum cl_msg_kind kind,
 	/* It was invited by this connection, and has joined since. */
 	if (member && !p->member && p->state == PEER_OPEN)
 		drop(p, "the other node had not joined a cluster");
-	TRY(connect_peer(p, a, deadline_us));
+	TRY(connect_peer(p, a, is_watched(kind) ? member : 0, deadline_us));
 	/* A member that lost its disk may be there again as another one: what
 	 * it says must not count for who it was. */
 	if (member && p->member != member) {
@@ -787,7 +787,8 @@ call_at(struct peer *p, struct arena *a, uint32_t member, enum cl_msg_kind kind,
 	else
 		send(p, a, c.request, kind, msg);
 	while (!c.answered) {
-		if (await_answer(p, &c, kind, deadline_us) == WAKE_EVENT)
+		if (await_member(n, &c.done, is_watched(kind) ? p->member : 0,
+			deadline_us) == WAKE_EVENT)
 			continue;
 		if (c.answered)
 			break;
@@ -826,7 +827,7 @@ st_peer_greet(
 {
 	struct peer *p = find_or_make(n, addr, FOR_REQUESTS);
 
-	return !connect_peer(p, a, deadline_us) && p->introduces;
+	return !connect_peer(p, a, 0, deadline_us) && p->introduces;
 }
 
 struct err *
@@ -853,7 +854,7 @@ st_peer_cluster(struct st_node *n, struct arena *a, struct str addr,
 {
 	struct peer *p = find_or_make(n, addr, FOR_REQUESTS);
 
-	TRY(connect_peer(p, a, deadline_us));
+	TRY(connect_peer(p, a, 0, deadline_us));
 	if (!p->member) {
 		drop(p, "the other node had not joined a cluster");
 		return ERR(a, ERRCODE_CANNOT_CONNECT_NOW,

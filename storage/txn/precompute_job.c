@@ -327,6 +327,7 @@ note_writes(struct job *j, const struct cl_write *writes, uint32_t n)
 	}
 }
 
+/* The engine may repeat a job. A refusal stands then, as cached results do. */
 static void
 precompute_job(struct kv *kv, void *arg)
 {
@@ -339,7 +340,6 @@ precompute_job(struct kv *kv, void *arg)
 	j->kv = kv;
 	j->pending = map_new(j->arena);
 	j->tables = map_new(j->arena);
-	j->unindexable = 0;
 	j->needs_permit = false;
 	note_writes(j, m->writes, m->n_writes);
 	for (uint32_t i = 0; i < m->n_parts; i++) {

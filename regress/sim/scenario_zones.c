@@ -315,23 +315,41 @@ pins(struct client *c, const char *nodes)
 
 /* Moves a new table from one node of each zone to `targets`, of which `slow`
  * takes long to get its replica. */
+static bool
+begin_move(struct client *c, char leads, const char *targets, uint32_t slow,
+    uint64_t stall_us)
+{
+	struct fleet *f = c->run->fleet;
+	struct sim_pg_result r;
+
+	if (!client_insist(c, &r,
+		"CREATE TABLE w (k int PRIMARY KEY) "
+		"WITH (nodes = '%s', leader_zone = '%c')",
+		pins(c, "012"), leads) ||
+	    !client_insist(
+		c, &r, "INSERT INTO w SELECT generate_series(1, 40)"))
+		return false;
+	f->nodes[slow].disk.stall_until = sim_now(c->run->sim) + stall_us;
+	return client_insist(
+	    c, &r, "ALTER TABLE w SET (nodes = '%s')", pins(c, targets));
+}
+
+static void
+end_move(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (move_ends(c))
+		(void)client_insist(c, &r, "DROP TABLE w");
+}
+
 static void
 check_steps(struct client *c, const char *targets, uint32_t slow)
 {
 	struct fleet *f = c->run->fleet;
 	uint64_t exposed_us = 0;
-	struct sim_pg_result r;
 
-	if (!client_insist(c, &r,
-		"CREATE TABLE w (k int PRIMARY KEY) "
-		"WITH (nodes = '%s', leader_zone = 'a')",
-		pins(c, "012")) ||
-	    !client_insist(
-		c, &r, "INSERT INTO w SELECT generate_series(1, 40)"))
-		return;
-	f->nodes[slow].disk.stall_until = sim_now(c->run->sim) + STALL_US;
-	if (!client_insist(
-		c, &r, "ALTER TABLE w SET (nodes = '%s')", pins(c, targets)))
+	if (!begin_move(c, 'a', targets, slow, STALL_US))
 		return;
 	for (uint64_t us = 0; us < STALL_US; us += POLL_US) {
 		const struct cl_placement *p = placement_of(f, "w");
@@ -343,8 +361,58 @@ check_steps(struct client *c, const char *targets, uint32_t slow)
 	if (exposed_us > EXPOSED_US)
 		run_fail(c->run, "a move to %s depended on one zone for %u ms",
 		    targets, (unsigned)(exposed_us / 1000));
-	if (move_ends(c))
-		(void)client_insist(c, &r, "DROP TABLE w");
+	end_move(c);
+}
+
+/* Node 0 leads, and gives way to node 3 of the same zone. */
+static void
+check_leaving_leader(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+
+	if (!begin_move(c, 'a', "312", 3, SECOND))
+		return;
+	for (uint64_t us = 0; us < STALL_US; us += POLL_US / 100) {
+		const struct cl_placement *p = placement_of(f, "w");
+		const struct st_group *g = p ? leader_of(f, p->id, 0) : NULL;
+
+		if (g && g->node == f->nodes[0].node && !outlasts_zone(g)) {
+			run_fail(c->run, "a leaving leader exposed its group");
+			return;
+		}
+		client_sleep(c, POLL_US / 100);
+	}
+	end_move(c);
+}
+
+/* Zone a is lost just before its learner would get a vote. A longer stall would
+ * make the other learner count as unreachable. */
+static void
+check_unnoticed_loss(struct client *c)
+{
+	struct fleet *f = c->run->fleet;
+	uint64_t ready_us;
+
+	if (!begin_move(c, 'b', "01234", 4, 2 * SECOND))
+		return;
+	ready_us = f->nodes[4].disk.stall_until;
+	while (sim_now(c->run->sim) + POLL_US < ready_us)
+		client_sleep(c, POLL_US / 10);
+	cut_off_zone(f, 'a');
+	client_sleep(c, OUTAGE_US);
+	for (const struct fleet_node *n = f->nodes; n < f->nodes + NODES; n++) {
+		const struct cl_placement *p = placement_of(f, "w");
+		const struct st_group *g =
+		    p ? st_group_find(n->node, p->id, 0) : NULL;
+
+		if (g && st_group_loaded(g) && n->zone[0] == 'c' &&
+		    st_group_rank(g, f->nodes[3].node->id.member) <
+			g->raft->n_members &&
+		    !outlasts_zone(g))
+			run_fail(c->run, "a node of a lost zone got a vote");
+	}
+	sim_net_heal(c->run->sim);
+	end_move(c);
 }
 
 static bool
@@ -433,6 +501,8 @@ steps_check(struct client *c)
 		check_steps(c, "234", slow);
 		check_steps(c, "01234", slow);
 	}
+	check_leaving_leader(c);
+	check_unnoticed_loss(c);
 	for (uint32_t i = 0; i < NODES && !c->run->n_failures; i++)
 		check_isolation(c, i);
 	check_failover(c, 0);

@@ -235,6 +235,74 @@ no_change_in_flight(const struct st_group *g)
 	return true;
 }
 
+/* The first of those wanted that could lead at once: this member, perhaps; 0:
+ * there is none. */
+static uint32_t
+next_leader(const struct st_group *g, const struct st_members *want)
+{
+	for (uint32_t i = 0; i < want->n; i++) {
+		uint32_t m = want->ids[i];
+
+		if (st_group_rank(g, m) < g->raft->n_members &&
+		    st_replicate_keeps_up(g, m) &&
+		    (m == g->node->id.member ||
+			(st_link_leads(g, m) &&
+			    !st_has_just_started(g->node, m) &&
+			    st_link_get(g->node, m)->incarnation)))
+			return m;
+	}
+	return 0;
+}
+
+/* Whether the group outlasts the loss of any zone now, but not with `next`. */
+static bool
+is_exposed_by(const struct st_group *g, const struct st_members *next)
+{
+	const struct cl_catalog *c = g->node->catalog.snap;
+
+	return cl_quorum_outlasts_zone(
+		   c, g->raft->members, g->raft->n_members) &&
+	       !cl_quorum_outlasts_zone(c, next->ids, next->n);
+}
+
+static bool
+has_confirmed(
+    const struct st_group *g, const struct st_members *m, uint64_t round)
+{
+	uint32_t count = 1; /* the leader */
+
+	for (uint32_t i = 0; i < g->n_peers; i++)
+		count += st_members_has(m, g->peers[i].member) &&
+			 g->peers[i].raft->confirm >= round;
+	return count * 2 > m->n;
+}
+
+/* Keeps the exposure to the time of two commits. A leader that is to leave
+ * hands over before it, and not during it. A zone may have been lost without
+ * anyone noticing yet, so a quorum of `next` must answer now. Yields. */
+static bool
+may_expose(struct st_group *g, const struct st_members *next,
+    const struct st_members *want)
+{
+	uint64_t until_us = world_mono_us(g->node->world) + WAIT_US, round;
+	uint32_t heir = next_leader(g, want);
+	struct raft_term term = g->raft->term;
+	struct st_members still;
+
+	if (heir && !st_members_has(want, g->node->id.member) &&
+	    g->offers < OFFERS && !mutate("exposed_during_transfer")) {
+		st_group_hand_over(g, heir);
+		return false;
+	}
+	round = st_group_ask_quorum(g);
+	while (!has_confirmed(g, next, round) && !mutate("exposed_unconfirmed"))
+		if (cond_wait(&g->changed, until_us) != WAKE_EVENT ||
+		    !st_group_leads(g, &term))
+			return false;
+	return wanted(g, &still) && !first_without(g, want, &still) &&
+	       still.n == want->n;
+}
+
 /* Proposes the next members. They count from the entry's append. */
 static void
 change(
@@ -247,7 +315,8 @@ change(
 	ASSERT(
 	    g->gid.placement == CL_PLACEMENT_CATALOG || no_change_in_flight(g));
 	put_in_order(next, want);
-	if (!is_healthy(g, next)) {
+	if (!is_healthy(g, next) ||
+	    (is_exposed_by(g, next) && !may_expose(g, next, want))) {
 		wait_a_little(g);
 		return;
 	}
@@ -292,12 +361,9 @@ static bool
 awaits_learners(struct st_group *g, const struct st_members *next,
     const struct st_members *want)
 {
-	const struct cl_catalog *c = g->node->catalog.snap;
 	bool waits = false;
 
-	if (next->n >= want->n || is_finalized(g) ||
-	    !cl_quorum_outlasts_zone(c, g->raft->members, g->raft->n_members) ||
-	    cl_quorum_outlasts_zone(c, next->ids, next->n) ||
+	if (next->n >= want->n || is_finalized(g) || !is_exposed_by(g, next) ||
 	    mutate("grows_before_learners"))
 		return false;
 	for (uint32_t i = 0; i < want->n; i++)
@@ -342,25 +408,6 @@ take_out(struct st_group *g, uint32_t member, const struct st_members *want)
 	ASSERT(member != g->node->id.member);
 
 	change(g, &next, want);
-}
-
-/* The first of those wanted that could lead at once: this member, perhaps; 0:
- * there is none. */
-static uint32_t
-next_leader(const struct st_group *g, const struct st_members *want)
-{
-	for (uint32_t i = 0; i < want->n; i++) {
-		uint32_t m = want->ids[i];
-
-		if (st_group_rank(g, m) < g->raft->n_members &&
-		    st_replicate_keeps_up(g, m) &&
-		    (m == g->node->id.member ||
-			(st_link_leads(g, m) &&
-			    !st_has_just_started(g->node, m) &&
-			    st_link_get(g->node, m)->incarnation)))
-			return m;
-	}
-	return 0;
 }
 
 /* Has it a vote, and a copy? Who may have got the one without the other has to

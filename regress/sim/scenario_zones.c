@@ -391,6 +391,7 @@ static void
 check_unnoticed_loss(struct client *c)
 {
 	struct fleet *f = c->run->fleet;
+	const struct cl_placement *p;
 	uint64_t ready_us;
 
 	if (!begin_move(c, 'b', "01234", 4, 2 * SECOND))
@@ -400,15 +401,14 @@ check_unnoticed_loss(struct client *c)
 		client_sleep(c, POLL_US / 10);
 	cut_off_zone(f, 'a');
 	client_sleep(c, OUTAGE_US);
-	for (const struct fleet_node *n = f->nodes; n < f->nodes + NODES; n++) {
-		const struct cl_placement *p = placement_of(f, "w");
+	p = placement_of(f, "w");
+	for (uint16_t slot = 0; p && slot < p->n_slots; slot++) {
 		const struct st_group *g =
-		    p ? st_group_find(n->node, p->id, 0) : NULL;
+		    st_group_find(f->nodes[2].node, p->id, slot);
 
-		if (g && st_group_loaded(g) && n->zone[0] == 'c' &&
+		if (g && st_group_loaded(g) && !outlasts_zone(g) &&
 		    st_group_rank(g, f->nodes[3].node->id.member) <
-			g->raft->n_members &&
-		    !outlasts_zone(g))
+			g->raft->n_members)
 			run_fail(c->run, "a node of a lost zone got a vote");
 	}
 	sim_net_heal(c->run->sim);
@@ -498,7 +498,7 @@ steps_check(struct client *c)
 	if (!converges(c))
 		return;
 	for (uint32_t slow = 3; slow <= 4; slow++) {
-		check_steps(c, "234", slow);
+		check_steps(c, slow == 3 ? "243" : "234", slow);
 		check_steps(c, "01234", slow);
 	}
 	check_leaving_leader(c);

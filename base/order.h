@@ -19,6 +19,12 @@ u64_max(uint64_t x, uint64_t y)
 	return x > y ? x : y;
 }
 
+static inline void
+u64_raise(uint64_t *peak, uint64_t value)
+{
+	*peak = u64_max(*peak, value);
+}
+
 /* As for qsort. The three below also compare structures that begin with a field
  * of their type, and such a structure with a bare key. */
 typedef int order_fn(const void *left, const void *right);

@@ -1,6 +1,7 @@
 #include "storage/facts.h"
 
 #include "base/metrics.h"
+#include "base/order.h"
 #include "storage/placement/move.h"
 #include "storage/raft/group.h"
 #include "storage/raft/link.h"
@@ -32,13 +33,6 @@ lag_us_of(const struct st_progress *p)
 	return p->behind_us && lag_of(p) ? now - p->behind_us : 0;
 }
 
-static void
-raise_to(uint64_t *v, uint64_t to)
-{
-	if (to > *v)
-		*v = to;
-}
-
 /* ---- members ---- */
 
 static uint64_t
@@ -65,8 +59,8 @@ add_follower(
 			continue;
 		m->follows++;
 		m->incomplete += p->raft->resyncing;
-		raise_to(&m->lag, lag_of(p));
-		raise_to(&m->lag_us, lag_us_of(p));
+		u64_raise(&m->lag, lag_of(p));
+		u64_raise(&m->lag_us, lag_us_of(p));
 	}
 }
 
@@ -212,7 +206,7 @@ info_of(const struct st_group *g, struct arena *a)
 			i.unmoved = p->member;
 		if (g->raft->committed - lag_of(p) < i.least)
 			i.least = g->raft->committed - lag_of(p);
-		raise_to(&i.lag_us, lag_us_of(p));
+		u64_raise(&i.lag_us, lag_us_of(p));
 	}
 	return i;
 }
@@ -272,7 +266,7 @@ st_facts_measure(struct st_node *n)
 		const struct cl_member_seen *m = &others[i];
 
 		alive += st_link_alive(n, m->member);
-		raise_to(&age_us, m->lag_us);
+		u64_raise(&age_us, m->lag_us);
 		metric_set_member(M_NODE_LAG, m->member, (int64_t)m->lag);
 		metric_set_member(
 		    M_NODE_LAG_TIME, m->member, (int64_t)(m->lag_us / 1000));

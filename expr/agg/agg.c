@@ -85,21 +85,6 @@ ex_collect_aggs(struct ex_candidates *list, const struct ex_call_form *c)
 			add_candidate(list, g, c->n);
 }
 
-struct err *
-ex_find_agg(struct arena *a, struct str name, const uint32_t *types, uint32_t n,
-    const struct ex_agg **out)
-{
-	const struct ex_call_form form = {.name = name, .types = types, .n = n};
-	struct ex_candidates c;
-
-	*out = NULL;
-	ex_candidates_init(&c, a, n);
-	ex_collect_aggs(&c, &form);
-	TRY(ex_choose_call(&c, &form));
-	*out = c.best;
-	return NULL;
-}
-
 /* One call of a member of struct ex_agg_ops, with the arguments that it takes.
  */
 struct operation {

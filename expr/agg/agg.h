@@ -101,10 +101,6 @@ const struct ex_agg *ex_agg_at(size_t n);
 extern const struct ex_agg ex_agg_grouping;
 /* Whether an aggregate or a window function has this name. */
 bool ex_agg_exists(struct str name);
-/* Resolves a call as ex_find_func does; 42883, 42725. `types` has the direct
- * arguments first, then the aggregated ones. */
-struct err *ex_find_agg(struct arena *a, struct str name, const uint32_t *types,
-    uint32_t n, const struct ex_agg **out);
 /* EX_MIN or EX_MAX if g is min or max, else 0. */
 int ex_agg_extreme(const struct ex_agg *g);
 

@@ -10,8 +10,8 @@ context(const char *name)
 	uint32_t types[] = {EX_FLOAT8, EX_TIMESTAMPTZ, EX_BYTEA};
 	const struct ex_agg *g;
 
-	if (ex_find_agg(calc_arena(), str_c(name), types, 3, &g))
-		MUST(!ex_find_agg(calc_arena(), str_c(name), types, 2, &g));
+	if (calc_find_agg(calc_arena(), str_c(name), types, 3, &g))
+		MUST(!calc_find_agg(calc_arena(), str_c(name), types, 2, &g));
 	return (struct ex_agg_ctx){g, EX_FLOAT8, calc_arena(),
 	    {.arena = calc_arena(), .env = &ex_env_default}};
 }

@@ -79,7 +79,8 @@ agg(const char *name, const char *const *values)
 	const struct ex_agg *g;
 	struct ex_agg_ctx c;
 	void *whole, *combined;
-	struct err *err = ex_find_agg(calc_arena(), str_c(name), types, n, &g);
+	struct err *err =
+	    calc_find_agg(calc_arena(), str_c(name), types, n, &g);
 
 	if (err)
 		return error_text(err);

@@ -1,5 +1,7 @@
 #include "expr/t/calc.h"
 
+#include "expr/resolve_parts.h"
+
 #include <ctype.h>
 #include <stdio.h>
 
@@ -121,4 +123,19 @@ const char *
 calc_type(void)
 {
 	return last_type;
+}
+
+struct err *
+calc_find_agg(struct arena *a, struct str name, const uint32_t *types,
+    uint32_t n, const struct ex_agg **out)
+{
+	const struct ex_call_form form = {.name = name, .types = types, .n = n};
+	struct ex_candidates c;
+
+	*out = NULL;
+	ex_candidates_init(&c, a, n);
+	ex_collect_aggs(&c, &form);
+	TRY(ex_choose_call(&c, &form));
+	*out = c.best;
+	return NULL;
 }

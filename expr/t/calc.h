@@ -26,4 +26,9 @@ struct expr *calc_arg(const char *arg);
 struct err *calc_bind(
     const char *name, struct expr **args, uint32_t n, struct expr **out);
 
+/* `types` has the direct arguments first, then the aggregated ones. */
+struct ex_agg;
+struct err *calc_find_agg(struct arena *a, struct str name,
+    const uint32_t *types, uint32_t n, const struct ex_agg **out);
+
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "base/metrics.h"
+#include "base/order.h"
 #include "gateway/stats/counter_store.h"
 
 #define SECOND_US UINT64_C(1000000)
@@ -31,13 +32,6 @@ static uint32_t
 minute_now(struct gw_worker *w)
 {
 	return (uint32_t)(gw_tally_time(w) / MINUTE_US);
-}
-
-static void
-raise_to(uint64_t *peak, uint64_t value)
-{
-	if (value > *peak)
-		*peak = value;
 }
 
 static void
@@ -91,7 +85,7 @@ measure_node(struct cl_minute *m, struct str json, const struct usage *before)
 	uint64_t unused = figure(status, "disk", "free_bytes");
 
 	json_decref(status);
-	raise_to(&m->disk_bytes, size > unused ? size - unused : 0);
+	u64_raise(&m->disk_bytes, size > unused ? size - unused : 0);
 	/* The counters fall when the node restarts. */
 	if (!before || now.cpu_us < before->cpu_us ||
 	    now.flush_us < before->flush_us)
@@ -100,8 +94,8 @@ measure_node(struct cl_minute *m, struct str json, const struct usage *before)
 		m->cpu_us += (now.cpu_us - before->cpu_us) * SECOND_US /
 			     (now.sampled_us - before->sampled_us);
 	if (now.flushes > before->flushes)
-		raise_to(&m->flush_us, (now.flush_us - before->flush_us) /
-					   (now.flushes - before->flushes));
+		u64_raise(&m->flush_us, (now.flush_us - before->flush_us) /
+					    (now.flushes - before->flushes));
 	return now;
 }
 

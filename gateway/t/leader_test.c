@@ -3,6 +3,7 @@
 #include "base/metrics.h"
 #include "gateway/schema/ddl.h"
 #include "gateway/t/bench_world.h"
+#include "gateway/worker/peer_int.h"
 #include "regress/lib/cu.h"
 
 #define MS 1000u
@@ -274,7 +275,7 @@ links_down(struct bench *b, uint32_t up_to)
 	for (uint32_t m = 1; m <= up_to; m++) {
 		struct gw_peer *p = gw_peers_member(b->worker->peers, now, m);
 
-		while (strcmp(gw_peer_state(p), "up") == 0)
+		while (p->links[GW_LANE_SHORT].state == GW_LINK_UP)
 			(void)fiber_sleep(b->world, now_us(b) + MS);
 	}
 }

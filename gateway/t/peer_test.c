@@ -18,6 +18,12 @@ peer_of(struct bench *b, uint32_t member)
 	    b->worker->peers, gw_catalog_now(b->worker->catalog), member);
 }
 
+static enum gw_link_state
+state_of(const struct gw_peer *p)
+{
+	return p->links[GW_LANE_SHORT].state;
+}
+
 /* A read of nothing: the shortest question. */
 static enum gw_result
 ask_peer(struct bench *b, struct gw_peer *p, uint64_t wait_us, const char **why)
@@ -179,7 +185,7 @@ answers_body(struct bench *b)
 	CHECK(ask(b, 1, SECOND, &why) == GW_OK);
 	CHECK(ask(b, 2, SECOND, &why) == GW_OK);
 	CHECK(gw_peer_member(peer_of(b, 2)) == 2);
-	CHECK_STR(gw_peer_state(peer_of(b, 2)), "up");
+	CHECK(state_of(peer_of(b, 2)) == GW_LINK_UP);
 }
 
 static void
@@ -214,11 +220,11 @@ removed_body(struct bench *b)
 	MUST(ask_peer(b, second, SECOND, &why) == GW_OK);
 	then = cl_catalog_apply(now, cl_catalog_version(now) + 1, &v, 1);
 	gw_peers_set_catalog(b->worker->peers, then);
-	CHECK_STR(gw_peer_state(first), "up");
-	CHECK_STR(gw_peer_state(second), "idle");
+	CHECK(state_of(first) == GW_LINK_UP);
+	CHECK(state_of(second) == GW_LINK_IDLE);
 	/* Its clock is not asked for, either. */
 	sleep_us(b, 3 * SECOND);
-	CHECK_STR(gw_peer_state(second), "idle");
+	CHECK(state_of(second) == GW_LINK_IDLE);
 	cl_catalog_unref(then);
 }
 
@@ -267,7 +273,7 @@ same_address_body(struct bench *b)
 		CHECK(ask_peer(b, lost, SECOND, &why) == GW_NOT_SENT);
 		CHECK(
 		    why && strstr(why, "not the node that the catalog lists"));
-		CHECK_STR(gw_peer_state(peer_of(b, 2)), "up");
+		CHECK(state_of(peer_of(b, 2)) == GW_LINK_UP);
 		CHECK(ask(b, 2, SECOND, &why) == GW_OK);
 	}
 	CHECK(gw_peers_at(ps, addr, 0) == peer_of(b, 2));
@@ -297,14 +303,14 @@ silent_body(struct bench *b)
 	t0 = world_mono_us(b->world);
 	CHECK(ask(b, 2, 5 * SECOND, &why) == GW_NOT_SENT);
 	CHECK(world_mono_us(b->world) - t0 < 20000);
-	CHECK_STR(gw_peer_state(peer_of(b, 2)), "backoff");
+	CHECK(state_of(peer_of(b, 2)) == GW_LINK_BACKOFF);
 	/* Half open: it greets, but nothing is sent to it. */
 	sleep_us(b, 100000);
 	CHECK(ask(b, 2, 5 * SECOND, &why) == GW_NOT_SENT);
 	n->deaf = false;
 	sleep_us(b, 100000);
 	CHECK(ask(b, 2, 5 * SECOND, &why) == GW_OK);
-	CHECK_STR(gw_peer_state(peer_of(b, 2)), "up");
+	CHECK(state_of(peer_of(b, 2)) == GW_LINK_UP);
 }
 
 static void

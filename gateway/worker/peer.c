@@ -328,26 +328,6 @@ gw_peer_member(const struct gw_peer *p)
 }
 
 const char *
-gw_peer_state(const struct gw_peer *p)
-{
-	switch (p->links[GW_LANE_SHORT].state) {
-	case GW_LINK_IDLE:
-		return "idle";
-	case GW_LINK_UP:
-		return "up";
-	case GW_LINK_BACKOFF:
-		return "backoff";
-	case GW_LINK_CONNECTING:
-	case GW_LINK_GREETING:
-	case GW_LINK_PROVING:
-	case GW_LINK_PROBING:
-	case GW_LINK_STATES:
-		break;
-	}
-	return "connecting";
-}
-
-const char *
 gw_peer_why(const struct gw_peer *p)
 {
 	const char *why = p->links[GW_LANE_SHORT].why;

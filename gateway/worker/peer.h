@@ -77,9 +77,7 @@ void gw_peers_on_catalog(
 
 const char *gw_peer_addr(const struct gw_peer *p);
 uint32_t gw_peer_member(const struct gw_peer *p); /* 0: never greeted */
-/* "up", "connecting", "backoff" or "idle": the link for short requests. */
-const char *gw_peer_state(const struct gw_peer *p);
-/* Why it is not up, or NULL. */
+/* Why the link for short requests is not up, or NULL. */
 const char *gw_peer_why(const struct gw_peer *p);
 /* For how long no connection to it has come about; 0: there is one, or none was
  * tried since that time. */

@@ -39,8 +39,8 @@ struct err *sql_member_use(struct arena *a, const struct sql_env *env,
 const char *sql_member_qualifier(
     struct arena *a, const struct sql_env *env, const struct ex_extension *x);
 
-/* As ex_find_call and ex_find_agg, among the built-in functions and the members
- * of extensions that the qualifier admits. They do not call sql_member_use. */
+/* These resolve a call among the built-in functions or aggregates, and the
+ * extensions that the qualifier admits. They do not call sql_member_use. */
 struct err *sql_find_function(struct arena *a, const struct sql_env *env,
     const char *qualifier, const struct ex_call_form *form,
     const struct ex_func **out);

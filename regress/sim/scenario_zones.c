@@ -344,12 +344,12 @@ end_move(struct client *c)
 }
 
 static void
-check_steps(struct client *c, const char *targets, uint32_t slow)
+check_steps(struct client *c, char leads, const char *targets, uint32_t slow)
 {
 	struct fleet *f = c->run->fleet;
 	uint64_t exposed_us = 0;
 
-	if (!begin_move(c, 'a', targets, slow, STALL_US))
+	if (!begin_move(c, leads, targets, slow, STALL_US))
 		return;
 	for (uint64_t us = 0; us < STALL_US; us += POLL_US) {
 		const struct cl_placement *p = placement_of(f, "w");
@@ -498,8 +498,9 @@ steps_check(struct client *c)
 	if (!converges(c))
 		return;
 	for (uint32_t slow = 3; slow <= 4; slow++) {
-		check_steps(c, slow == 3 ? "243" : "234", slow);
-		check_steps(c, "01234", slow);
+		check_steps(c, 'a', "234", slow);
+		check_steps(c, 'c', slow == 3 ? "243" : "234", slow);
+		check_steps(c, 'a', "01234", slow);
 	}
 	check_leaving_leader(c);
 	check_unnoticed_loss(c);

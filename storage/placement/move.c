@@ -17,11 +17,12 @@
 #include "storage/runtime/catalog.h"
 #include "storage/txn/propose.h"
 
-#define WAIT_US   1000000u /* for groups to get there, per question */
-#define LOOK_US   50000u /* between two looks at a member that is to keep up */
-#define MOVES_MAX 16u    /* groups at a time; the others wait for their turn */
-#define STEADY_US 10000000u /* who returned leads again after this long */
-#define OFFERS    2u        /* in vain; then it stays as it is */
+#define WAIT_US    1000000u /* for groups to get there, per question */
+#define LOOK_US    50000u /* between two looks at a member that is to keep up */
+#define MOVES_MAX  16u    /* groups at a time; the others wait for their turn */
+#define STEADY_US  10000000u /* who returned leads again after this long */
+#define CONFIRM_US 10000000u /* for the next voters to answer */
+#define OFFERS     2u        /* in vain; then it stays as it is */
 
 /* ---- one group, at its leader ---- */
 
@@ -265,42 +266,48 @@ is_exposed_by(const struct st_group *g, const struct st_members *next)
 	       !cl_quorum_outlasts_zone(c, next->ids, next->n);
 }
 
-static bool
-has_confirmed(
-    const struct st_group *g, const struct st_members *m, uint64_t round)
+/* The leader, and those of `m` that have answered the round. */
+static struct st_members
+confirmed(const struct st_group *g, const struct st_members *m, uint64_t round)
 {
-	uint32_t count = 1; /* the leader */
+	struct st_members up = {1, {g->node->id.member}};
 
 	for (uint32_t i = 0; i < g->n_peers; i++)
-		count += st_members_has(m, g->peers[i].member) &&
-			 g->peers[i].raft->confirm >= round;
-	return count * 2 > m->n;
+		if (st_members_has(m, g->peers[i].member) &&
+		    g->peers[i].raft->confirm >= round)
+			up.ids[up.n++] = g->peers[i].member;
+	return up;
 }
 
-/* Keeps the exposure to the time of two commits. A leader that is to leave
- * hands over before it, and not during it. A zone may have been lost without
- * anyone noticing yet, so a quorum of `next` must answer now. Yields. */
+/* Keeps the exposure to the time of two commits. A lost zone looks alive for a
+ * while, so a quorum of `next` must answer now. A leader that is to leave hands
+ * over before the exposure, and not during it. Yields. */
 static bool
 may_expose(struct st_group *g, const struct st_members *next,
     const struct st_members *want)
 {
-	uint64_t until_us = world_mono_us(g->node->world) + WAIT_US, round;
-	uint32_t heir = next_leader(g, want);
+	uint64_t until_us = world_mono_us(g->node->world) + CONFIRM_US;
+	uint64_t round = st_group_ask_quorum(g);
 	struct raft_term term = g->raft->term;
-	struct st_members still;
+	uint32_t self = g->node->id.member, heir;
+	struct st_members up;
 
-	if (heir && !st_members_has(want, g->node->id.member) &&
-	    g->offers < OFFERS && !mutate("exposed_during_transfer")) {
-		st_group_hand_over(g, heir);
-		return false;
-	}
-	round = st_group_ask_quorum(g);
-	while (!has_confirmed(g, next, round) && !mutate("exposed_unconfirmed"))
-		if (cond_wait(&g->changed, until_us) != WAKE_EVENT ||
-		    !st_group_leads(g, &term))
+	while (confirmed(g, next, round).n * 2 <= next->n &&
+	       !mutate("exposed_unconfirmed")) {
+		wait_a_little(g);
+		if (!st_group_leads(g, &term) || !is_healthy(g, next) ||
+		    world_mono_us(g->node->world) >= until_us)
 			return false;
-	return wanted(g, &still) && !first_without(g, want, &still) &&
-	       still.n == want->n;
+	}
+	if (!wanted(g, &up) || up.n != want->n || first_without(g, want, &up))
+		return false;
+	up = confirmed(g, want, round);
+	up = without(&up, self);
+	heir = st_members_has(want, self) ? 0 : next_leader(g, &up);
+	if (!heir || g->offers >= OFFERS || mutate("exposed_during_transfer"))
+		return true;
+	st_group_hand_over(g, heir);
+	return false;
 }
 
 /* Proposes the next members. They count from the entry's append. */

@@ -109,8 +109,9 @@ heirs_of(const struct gw_call *c)
 }
 
 /* Sends the message to those of l->members whose bits are in `among`. Returns
- * their heirs, and adds the members that have not answered to *silent. Only the
- * last UNLOCK, which delays no statement, tries the nodes known to be lost. */
+ * their heirs, and adds the members that have not answered to *silent. A node
+ * that has timed out gets only the last UNLOCK, which delays no statement. The
+ * end of a transaction waits for no new connection at all. */
 static uint64_t
 tell(struct gw_rowlocks *l, uint64_t among, uint16_t kind, const void *msg,
     uint64_t wait_us, uint64_t *silent)
@@ -131,7 +132,9 @@ tell(struct gw_rowlocks *l, uint64_t among, uint16_t kind, const void *msg,
 		bits[i] = among & cl_member_bit(l->members[i]);
 		calls[i].arena = a;
 		calls[i].wake = &answered;
-		if (p && bits[i] && (l->released || !gw_peer_lost(p, kind)))
+		if (p && bits[i] &&
+		    (l->released || !gw_peer_lost(p, kind) ||
+			(!l->over && !gw_peer_timed_out(p))))
 			gw_call_begin(p, &calls[i], kind, msg);
 	}
 	for (uint32_t i = 0; i < n; i++) {

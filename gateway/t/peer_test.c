@@ -331,7 +331,12 @@ abandoning_body(struct bench *b)
 	CHECK(ask(b, 2, 70000, &why) == GW_UNKNOWN);
 	CHECK(!gw_peer_lost(p, CL_MSG_READ));
 	CHECK(ask(b, 2, 70000, &why) == GW_UNKNOWN);
-	CHECK(gw_peer_lost(p, CL_MSG_READ));
+	CHECK(gw_peer_lost(p, CL_MSG_READ) && gw_peer_timed_out(p));
+	b->store.nodes[1]->deaf = false;
+	sleep_us(b, 100000);
+	CHECK(ask(b, 2, SECOND, &why) == GW_OK);
+	gw_link_break(&p->links[GW_LANE_SHORT], "reset");
+	CHECK(!gw_peer_timed_out(p));
 }
 
 static void

@@ -85,6 +85,9 @@ uint64_t gw_peer_away_us(const struct gw_peer *p, uint64_t since_us);
 /* The link for requests of this kind failed and is not up again: who can ask
  * another node does. Sees to it that a new connection is tried. */
 bool gw_peer_lost(struct gw_peer *p, uint16_t kind);
+/* Whether the short link last failed by silence, and not by a reset or a
+ * refusal. */
+bool gw_peer_timed_out(const struct gw_peer *p);
 
 /* One request. The caller zeroes it, sets arena and wake, and keeps it, and
  * the message, in place until it is done or abandoned. */

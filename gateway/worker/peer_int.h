@@ -66,6 +66,7 @@ struct gw_link {
 	uint64_t timed_request,
 	    timed_us;   /* a short one in flight, and when it was sent */
 	bool suspected; /* it must answer a PING, even without requests */
+	bool timed_out; /* the cause of its last failure */
 	bool owes; /* likewise: a request was abandoned since the last frame */
 	uint32_t inflight;
 	uint32_t n_waiting;

@@ -146,6 +146,7 @@ link_check_silence(struct gw_link *l)
 		if (!l->suspected && !mutate("silence_found_in_turn"))
 			suspect_all(l->peer->all);
 		gw_link_break(l, "accepts requests but does not answer");
+		l->timed_out = true;
 		return;
 	}
 	if (silent >= c->ping_us && !l->ping_request)
@@ -158,6 +159,7 @@ static void
 link_count_failure(struct gw_link *l)
 {
 	l->failed_us = world_mono_us(l->peer->all->world);
+	l->timed_out = false;
 	if (!l->failures++)
 		l->down_us = l->failed_us;
 }
@@ -172,7 +174,9 @@ link_check_greeting(struct gw_link *l)
 
 	if (silent < may) {
 		link_timer_in(l, may - silent);
-	} else if (l->securing) {
+		return;
+	}
+	if (l->securing) {
 		link_count_failure(l);
 		link_expect(l, may);
 		(void)snprintf(l->why, sizeof l->why, "does not answer");
@@ -180,6 +184,13 @@ link_check_greeting(struct gw_link *l)
 	} else {
 		gw_link_break(l, "does not answer");
 	}
+	l->timed_out = true;
+}
+
+bool
+gw_peer_timed_out(const struct gw_peer *p)
+{
+	return p->links[GW_LANE_SHORT].timed_out;
 }
 
 static void

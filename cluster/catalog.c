@@ -342,20 +342,3 @@ cl_catalog_next_change(
 		*at = (size_t)o->id + 1;
 	return o;
 }
-
-size_t
-cl_catalog_changes(const struct cl_catalog *c, uint64_t since,
-    const struct cl_object **out, size_t max)
-{
-	size_t n = 0;
-
-	for (enum cl_kind kind = CL_COUNTER; kind <= CL_KIND_MAX; kind++) {
-		const struct cl_object *o;
-		size_t at = 0;
-
-		while (n < max &&
-		       (o = cl_catalog_next_change(c, kind, since, &at)))
-			out[n++] = o;
-	}
-	return n;
-}

@@ -1004,7 +1004,7 @@ void cl_catalog_unref_ev(void *arg); /* the same, for use as a callback */
 void cl_catalog_keep(struct cl_catalog *c, struct arena *a);
 uint64_t cl_catalog_version(const struct cl_catalog *c);
 /* Deletions up to this version may be forgotten: who has an older snapshot
- * needs a whole one instead of cl_catalog_changes.  A snapshot made from an
+ * needs a whole one instead of the changes.  A snapshot made from an
  * empty one knows of no deletion before itself. */
 uint64_t cl_catalog_floor(const struct cl_catalog *c);
 /* Objects held, remembered deleted ones included. */
@@ -1013,11 +1013,8 @@ size_t cl_catalog_count(const struct cl_catalog *c);
  * Objects are copied; unchanged ones are shared. */
 struct cl_catalog *cl_catalog_apply(const struct cl_catalog *base,
     uint64_t version, const struct cl_object *const *objects, size_t n);
-/* Objects with version > since, in order (kind, id), deleted ones included
- * while they are remembered; stops after max. Returns how many. */
-size_t cl_catalog_changes(const struct cl_catalog *c, uint64_t since,
-    const struct cl_object **out, size_t max);
-/* The same one at a time, for one kind; *at as for cl_each. */
+/* Objects with version > since, of one kind, deleted ones included while they
+ * are remembered. Returns one at a time; *at as for cl_each. */
 const struct cl_object *cl_catalog_next_change(
     const struct cl_catalog *c, enum cl_kind kind, uint64_t since, size_t *at);
 size_t cl_kind_count(const struct cl_catalog *c, enum cl_kind kind);

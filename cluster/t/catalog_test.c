@@ -8,6 +8,23 @@
 #include "cluster/msg.h"
 #include "cluster/t/vec.h"
 
+static size_t
+changes_since(const struct cl_catalog *c, uint64_t since,
+    const struct cl_object **out, size_t max)
+{
+	size_t n = 0;
+
+	for (enum cl_kind kind = CL_COUNTER; kind <= CL_KIND_MAX; kind++) {
+		const struct cl_object *o;
+		size_t at = 0;
+
+		while (n < max &&
+		       (o = cl_catalog_next_change(c, kind, since, &at)))
+			out[n++] = o;
+	}
+	return n;
+}
+
 static struct cl_object
 database(uint32_t id, const char *name, uint64_t version)
 {
@@ -47,7 +64,7 @@ an_empty_catalog_has_nothing(void)
 	CHECK(!cl_find_name(c, CL_DATABASE, 0, STR("x")));
 	CHECK(!cl_each(c, CL_TABLE, &at));
 	CHECK(!cl_each(c, CL_TABLE, &at));
-	CHECK(cl_catalog_changes(c, 0, NULL, 0) == 0);
+	CHECK(changes_since(c, 0, NULL, 0) == 0);
 	cl_catalog_unref(c);
 	cl_catalog_unref(NULL);
 }
@@ -152,11 +169,11 @@ changes_name_what_is_newer_deletions_included(void)
 	c = then(c, database(2, "b", 2));
 	c = then(c, deleted(CL_DATABASE, 1, 3));
 	c = then(c, database(3, "c", 4));
-	CHECK(cl_catalog_changes(c, 4, out, 8) == 0);
-	CHECK(cl_catalog_changes(c, 2, out, 8) == 2);
+	CHECK(changes_since(c, 4, out, 8) == 0);
+	CHECK(changes_since(c, 2, out, 8) == 2);
 	CHECK(out[0]->id == 1 && out[0]->deleted && out[1]->id == 3);
-	CHECK(cl_catalog_changes(c, 1, out, 8) == 3);
-	CHECK(cl_catalog_changes(c, 1, out, 2) == 2);
+	CHECK(changes_since(c, 1, out, 8) == 3);
+	CHECK(changes_since(c, 1, out, 2) == 2);
 	CHECK(out[1]->id == 2);
 	CHECK(cl_catalog_floor(c) == 1);
 	cl_catalog_unref(c);
@@ -176,7 +193,7 @@ forgotten_deletions_raise_the_floor(void)
 	CHECK(cl_catalog_count(c) <= 1025);
 	CHECK(cl_catalog_floor(c) > 1);
 	/* From the floor on nothing is missing. */
-	n = cl_catalog_changes(c, cl_catalog_floor(c), out, 4096);
+	n = changes_since(c, cl_catalog_floor(c), out, 4096);
 	CHECK(n == (cl_catalog_version(c) - cl_catalog_floor(c)) / 2);
 	CHECK(n >= 512);
 	CHECK(cl_find(c, CL_DATABASE, 1) != NULL);
@@ -519,7 +536,7 @@ entries_follow_index_and_table(void)
 	c = then(c, keyed(20, 0, 2, 3));
 	CHECK(entries_of(c, 30)->version == 2);
 	CHECK(entries_of(old, 30)->version == 1);
-	CHECK(cl_catalog_changes(c, 2, changed, 4) == 1);
+	CHECK(changes_since(c, 2, changed, 4) == 1);
 	CHECK(changed[0]->kind == CL_TABLE);
 	cl_catalog_unref(old);
 	CHECK(str_eq(entries_of(c, 30)->name, STR("t")));

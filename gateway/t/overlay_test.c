@@ -80,13 +80,13 @@ tree_check(
 	}
 	CHECK(gw_overlay_count(v, 16384, tree_key(a, from), tree_key(b, to)) ==
 	      all);
-	down = gw_overlay_below(
+	down = gw_overlay_row_below(
 	    v, 16384, to == KEYS && below(2) ? STR_NONE : tree_key(a, to));
 	for (uint32_t k = to; k-- > from;) {
 		if (!tree_has(m, k))
 			continue;
 		CHECK(down && str_eq(down->key, tree_key(a, k)));
-		down = gw_overlay_below(v, 16384, down->key);
+		down = gw_overlay_row_below(v, 16384, down->key);
 	}
 }
 

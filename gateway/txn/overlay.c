@@ -657,13 +657,6 @@ table_of_end(uint32_t table, struct str end)
 }
 
 const struct gw_row_change *
-gw_overlay_below(struct gw_overlay_view v, uint32_t table, struct str to)
-{
-	return within(table,
-	    gw_tree_below(v.root, GW_TREE_WRITES, table_of_end(table, to), to));
-}
-
-const struct gw_row_change *
 gw_overlay_row_below(struct gw_overlay_view v, uint32_t table, struct str to)
 {
 	return within(table,

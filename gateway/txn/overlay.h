@@ -191,12 +191,11 @@ void gw_overlay_tidy(struct gw_overlay *o);
 const struct gw_row_change *gw_overlay_find(
     struct gw_overlay_view v, uint32_t table, struct str key);
 /* The first change, idle ones left out, of a key of the table at or above
- * `from`, or above it; the last one below `to` (empty: of all). */
+ * `from`, or above it. */
 const struct gw_row_change *gw_overlay_from(
     struct gw_overlay_view v, uint32_t table, struct str from, bool above);
-const struct gw_row_change *gw_overlay_below(
-    struct gw_overlay_view v, uint32_t table, struct str to);
-/* The same for the changes that leave a row. */
+/* The same for the changes that leave a row; and the last of them below `to`
+ * (empty: of all). */
 const struct gw_row_change *gw_overlay_row_from(
     struct gw_overlay_view v, uint32_t table, struct str from, bool above);
 const struct gw_row_change *gw_overlay_row_below(

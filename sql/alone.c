@@ -9,10 +9,12 @@
 #include "sql/routine/effects.h"
 #include "sql/trigger/fire.h"
 
-static struct err *
-eval_as(struct arena *a, const struct sql_env *env, const struct sql_expr *e,
-    struct sql_declared to, struct val *out)
+struct err *
+sql_eval_argument(struct arena *a, const struct sql_env *env,
+    const struct sql_expr *e, const struct sql_prepared *p, uint32_t i,
+    struct val *out)
 {
+	struct sql_declared to = sql_param_type(p, i);
 	struct sql_bind b = {.arena = a, .env = env};
 	struct sql_ectx c = {.b = &b,
 	    .clause = "DEFAULT expressions",
@@ -30,21 +32,6 @@ eval_as(struct arena *a, const struct sql_env *env, const struct sql_expr *e,
 	sql_domain_input(&b, x, to.domain);
 	TRY(sql_coerce(&b, x, to.type, to.typmod, EX_ASSIGNMENT, &x));
 	return ex_eval(&ctx, x, out);
-}
-
-struct err *
-sql_eval_alone(struct arena *a, const struct sql_env *env,
-    const struct sql_expr *e, uint32_t type, int32_t typmod, struct val *out)
-{
-	return eval_as(a, env, e, (struct sql_declared){type, typmod, 0}, out);
-}
-
-struct err *
-sql_eval_argument(struct arena *a, const struct sql_env *env,
-    const struct sql_expr *e, const struct sql_prepared *p, uint32_t i,
-    struct val *out)
-{
-	return eval_as(a, env, e, sql_param_type(p, i), out);
 }
 
 /* ---- COPY ---- */

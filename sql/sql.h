@@ -329,11 +329,7 @@ bool sql_triggers_run_sql(struct arena *a, const struct sql_env *env,
 struct err *sql_delete_all(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, struct sql_source *src);
 
-/* Binds and evaluates an expression that stands alone (a DEFAULT, an argument
- * of SET or of a placement option) to a value of `type`. */
-struct err *sql_eval_alone(struct arena *a, const struct sql_env *env,
-    const struct sql_expr *e, uint32_t type, int32_t typmod, struct val *out);
-/* The same for argument i of an EXECUTE of p. */
+/* Binds and evaluates argument i of an EXECUTE of p. */
 struct err *sql_eval_argument(struct arena *a, const struct sql_env *env,
     const struct sql_expr *e, const struct sql_prepared *p, uint32_t i,
     struct val *out);

@@ -290,17 +290,14 @@ give_catalog(struct fake_conn *c, uint64_t request, uint64_t since)
 	struct arena *a = arena_new(s->arena, "catalog");
 	struct cl_catalog_page page = {
 	    .version = cl_catalog_version(s->catalog)};
+	const struct cl_object *o;
 
 	page.objects =
 	    NEW_N(a, struct cl_object_change, cl_catalog_count(s->catalog) + 1);
-	for (enum cl_kind kind = CL_COUNTER; kind <= CL_KIND_MAX; kind++) {
-		const struct cl_object *o;
-		size_t at = 0;
-
-		while (
-		    (o = cl_catalog_next_change(s->catalog, kind, since, &at)))
+	for (enum cl_kind k = CL_COUNTER; k <= CL_KIND_MAX; k++)
+		for (size_t at = 0;
+		     (o = cl_catalog_next_change(s->catalog, k, since, &at));)
 			cl_change_of(a, o, &page.objects[page.n_objects++]);
-	}
 	conn_send(c, request, CL_MSG_CATALOG, &page);
 	arena_free(a);
 }

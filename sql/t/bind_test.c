@@ -221,18 +221,21 @@ static void
 a_default_is_evaluated_alone(void)
 {
 	struct fixture f;
+	struct sql_prepared *p;
 	struct sql_stmt *s;
 	struct val v;
 	struct err *e;
 	size_t n;
 
 	setup(&f);
-	MUST(!sql_parse(f.arena, STR("SELECT 1 + 2, x"), &s, &n));
-	MUST(!sql_eval_alone(f.arena, &f.env,
-	    s->u.select->targets.items[0].expr, EX_INT8, -1, &v));
+	MUST(!sql_parse(
+	    f.arena, STR("SELECT 1 + 2, x; SELECT $1::int8"), &s, &n));
+	MUST(!sql_prepare(f.arena, &f.env, &s[1], NULL, 0, &p));
+	MUST(!sql_eval_argument(
+	    f.arena, &f.env, s->u.select->targets.items[0].expr, p, 0, &v));
 	CHECK(v.type == EX_INT8 && v.u.i == 3);
-	e = sql_eval_alone(f.arena, &f.env, s->u.select->targets.items[1].expr,
-	    EX_INT8, -1, &v);
+	e = sql_eval_argument(
+	    f.arena, &f.env, s->u.select->targets.items[1].expr, p, 0, &v);
 	CHECK(e && err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED));
 	fixture_fini(&f);
 }

@@ -2,7 +2,6 @@
 #include "base/map.h"
 #include "cluster/move_phase.h"
 #include "gateway/kv/source_int.h"
-#include "gateway/system/address.h"
 #include "gateway/system/skaidb/counts.h"
 #include "gateway/system/skaidb/survey.h"
 #include "gateway/system/skaidb/transition.h"
@@ -120,6 +119,12 @@ eta(const struct known *k, const struct cl_object *placement, uint64_t slots,
 				    done / 1000));
 }
 
+static struct val
+text_or_null(struct str s)
+{
+	return s.len ? val_str(EX_TEXT, s) : val_null(EX_TEXT);
+}
+
 static void
 count_slots(struct val *v, struct arena *a, const struct known *k,
     const struct cl_placement *p)
@@ -129,8 +134,8 @@ count_slots(struct val *v, struct arena *a, const struct known *k,
 	v[SLOTS] = val_count(t.slots);
 	v[SLOTS_DONE] = val_count(t.done);
 	v[COPIES_MISSING] = val_count(t.missing);
-	v[WAITS_FOR] = gw_text_or_null(t.waits_for);
-	v[INCOMPLETE] = gw_text_or_null(t.incomplete);
+	v[WAITS_FOR] = text_or_null(t.waits_for);
+	v[INCOMPLETE] = text_or_null(t.incomplete);
 	v[ETA] = t.waits_for.len
 		     ? val_null(EX_INT8)
 		     : eta(k, cl_find(k->catalog, CL_PLACEMENT, p->id), t.slots,

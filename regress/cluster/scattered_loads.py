@@ -16,6 +16,8 @@ from claims import check, claim, equal, wait_for
 
 MB = 1 << 20
 ROWS = 50_000
+# An automatic ANALYZE would add a pass over the rows, at a moment of its own choice.
+UNANALYZED = " with (autovacuum_enabled = false)"
 os.environ["SKAIDB_STORAGE_CACHE"] = "32MB"
 os.environ["SKAIDB_STORAGE_SCRUB_INTERVAL"] = "0"
 
@@ -39,7 +41,8 @@ class Loaded(Cluster):
                          options=("--http-port", str(self.http)))
         self.node = self.nodes[0]
         self.query("create extension amcheck")
-        self.query("create table t (k text primary key, label text, body text)")
+        self.query("create table t (k text primary key, label text, body text)"
+                   + UNANALYZED)
         stride = 2**32 // (rows + 1)
         self.query(insert(rows, 0, f"lpad(to_hex(g * {stride}::int8), 8, '0')"))
         self.query("create index labels on t (label)")
@@ -125,7 +128,8 @@ class Tiny(Cluster):
 @claim
 def a_direct_load_sorts_across_its_batches() -> None:
     with Tiny() as c:
-        c.query("create table t (n int, k text primary key, u text unique, body text)")
+        c.query("create table t (n int, k text primary key, u text unique, body text)"
+                + UNANALYZED)
         with c.reading_at_most(ROWS, 2500):
             c.load(ROWS)
         equal(c.query("select count(*), sum(n) from t"), [(ROWS, sum(range(ROWS)))])
@@ -147,7 +151,8 @@ def loads_and_rewrites_need_no_temporary_space() -> None:
 @claim
 def a_rewrite_sorts_scattered_keys_and_catches_up() -> None:
     with Tiny() as c, ThreadPoolExecutor() as pool:
-        c.query("create table t (n int primary key, k text, u text unique, body text)")
+        c.query("create table t (n int primary key, k text, u text unique, body text)"
+                + UNANALYZED)
         c.load(ROWS)
         c.query("update t set k = 'twice' where n in (1, 2)")
         with c.reading_at_most(ROWS, 7500):
@@ -169,7 +174,7 @@ def the_build_of_an_inverted_index_reads_its_postings_once() -> None:
     """A long key makes 40 MB of postings from 2 MB of rows."""
     rows, terms = 4000, 20
     with Tiny() as c:
-        c.query("create table t (k text primary key, tags int[]);"
+        c.query(f"create table t (k text primary key, tags int[]){UNANALYZED};"
                 "insert into t select string_agg(left(md5(g || ' ' || i), 25), ''),"
                 " array_agg(hashint4(g * 100 + i))"
                 f" from generate_series(1, {rows}) g, generate_series(1, {terms}) i"

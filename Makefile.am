@@ -35,7 +35,7 @@ BASE_LIBS = base/libbase.a $(LIBEVENT_LIBS) $(INIH_LIBS) $(XXHASH_LIBS) \
 CLUSTER_LIBS = cluster/libcluster.a $(BASE_LIBS) $(ZSTD_LIBS)
 EXPR_LIBS = expr/libexpr.a $(CLUSTER_LIBS) $(ICU_LIBS) $(GMP_LIBS) \
     $(PCRE2_LIBS) $(JANSSON_LIBS) $(LZ4_LIBS) $(STEMMER_LIBS) \
-    $(XCRYPT_LIBS) $(XML_LIBS)
+    $(XCRYPT_LIBS) $(XML_LIBS) $(ZLIB_LIBS)
 WIRE_LIBS = wire/libwire.a $(BASE_LIBS) $(ICU_LIBS)
 SQL_LIBS = sql/libsql.a $(EXPR_LIBS) $(PGQUERY_LIBS)
 STORAGE_LIBS = storage/libstorage.a raft/libraft.a $(EXPR_LIBS)

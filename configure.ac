@@ -30,6 +30,7 @@ PKG_CHECK_MODULES([ICU], [icu-uc icu-i18n])
 PKG_CHECK_MODULES([XXHASH], [libxxhash])
 PKG_CHECK_MODULES([ZSTD], [libzstd])
 PKG_CHECK_MODULES([LZ4], [liblz4])
+PKG_CHECK_MODULES([ZLIB], [zlib])
 AC_CHECK_LIB([stemmer], [sb_stemmer_new], [AC_SUBST([STEMMER_LIBS], [-lstemmer])],
   [AC_MSG_ERROR([libstemmer is required (Debian: libstemmer-dev)])])
 PKG_CHECK_MODULES([PCRE2], [libpcre2-8])

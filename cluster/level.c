@@ -183,7 +183,9 @@ cl_function_level(uint64_t id)
 
 	if (is_listed(geometry, sizeof geometry / sizeof *geometry, id))
 		return CL_FEATURE_GEOMETRY;
-	if (is_listed(newer, sizeof newer / sizeof *newer, id))
+	/* The range has the ciphers and PGP functions of pgcrypto. */
+	if (is_listed(newer, sizeof newer / sizeof *newer, id) ||
+	    (id >= 2170000 && id <= 2170099))
 		return CL_FEATURE_NEWER_FUNCTIONS;
 	if (is_of_turkic_citext(id) || id >= CL_TURKIC_VARIANTS)
 		return CL_FEATURE_TURKIC_CASE;

@@ -192,8 +192,8 @@ put_hex(struct buf *b, struct str s)
 
 #define BASE64_LINE 76
 
-static void
-put_base64(struct buf *b, struct str s)
+void
+ex_put_base64(struct buf *b, struct str s)
 {
 	size_t column = 0;
 
@@ -254,7 +254,7 @@ BODY(encode)
 	if (str_ieq(how, STR("hex")))
 		put_hex(&b, s);
 	else if (str_ieq(how, STR("base64")))
-		put_base64(&b, s);
+		ex_put_base64(&b, s);
 	else if (str_ieq(how, STR("escape")))
 		put_escape(&b, s);
 	else
@@ -316,8 +316,8 @@ bad_base64_end(const struct ex_ctx *ctx)
 	    "corrupted.");
 }
 
-static struct err *
-get_base64(const struct ex_ctx *ctx, struct str s, struct buf *b)
+struct err *
+ex_get_base64(const struct ex_ctx *ctx, struct str s, struct buf *b)
 {
 	uint32_t v = 0;
 	int have = 0, bytes = 3; /* fewer after a '=' */
@@ -398,7 +398,7 @@ BODY(decode)
 	if (str_ieq(how, STR("hex")))
 		TRY(get_hex(ctx, s, &b));
 	else if (str_ieq(how, STR("base64")))
-		TRY(get_base64(ctx, s, &b));
+		TRY(ex_get_base64(ctx, s, &b));
 	else if (str_ieq(how, STR("escape")))
 		TRY(get_escape(ctx, s, &b));
 	else

@@ -4,6 +4,7 @@
 #include "cluster/catalog.h"
 #include "expr/extension/extension.h"
 #include "expr/extension/pgcrypto/password.h"
+#include "expr/extension/pgcrypto/pgp.h"
 #include "expr/scalar/crypto.h"
 
 #define RANDOM_BYTES_MAX 1024
@@ -106,13 +107,9 @@ static const struct ex_func funcs[] = {
 };
 static EX_FUNCS(area);
 
-static const struct ex_funcs *const areas[] = {&area, &ex_funcs_password};
-static const char *const unsupported[] = {"armor", "dearmor", "decrypt",
-    "decrypt_iv", "encrypt", "encrypt_iv", "pgp_armor_headers", "pgp_key_id",
-    "pgp_pub_decrypt", "pgp_pub_decrypt_bytea", "pgp_pub_encrypt",
-    "pgp_pub_encrypt_bytea", "pgp_sym_decrypt", "pgp_sym_decrypt_bytea",
-    "pgp_sym_encrypt", "pgp_sym_encrypt_bytea"};
+static const struct ex_funcs *const areas[] = {&area, &ex_funcs_password,
+    &ex_funcs_cipher, &ex_funcs_armor, &ex_funcs_pgp};
 
 EX_EXTENSION(pgcrypto, .name = "pgcrypto", .version = "1.3",
     .comment = "hashes, HMAC and random bytes", .level = CL_FEATURE_EXTENSIONS,
-    EX_WITH(areas), EX_WITH(unsupported));
+    EX_WITH(areas));

@@ -1,6 +1,8 @@
 /* ts_rewrite: replaces a part of a query. Chains of AND and of OR are flattened
  * and their operands sorted, so that a part is found in any order. */
 
+#include "expr/fts/ts_rewrite.h"
+
 #include "base/guard.h"
 #include "expr/fts/fts_int.h"
 
@@ -158,17 +160,16 @@ write_tree(struct rewriting *r, const struct tree *t, struct ts_query *q)
 		ex_ts_push(r->arena, q, t->node);
 }
 
-BODY(rewrite)
+struct err *
+ex_ts_rewrite(struct arena *a, const struct val args[3], struct str *out)
 {
-	struct arena *a = ctx->arena;
 	struct ts_query q = ex_ts_query(a, args[0].u.s);
 	struct ts_query target = ex_ts_query(a, args[1].u.s);
 	struct ts_query with = ex_ts_query(a, args[2].u.s);
 	struct rewriting r = {.arena = a};
 	struct tree *t;
 
-	UNUSED(n);
-	*out = args[0];
+	*out = args[0].u.s;
 	if (!q.n || !target.n)
 		return NULL;
 	TRY(tree_of(a, &q, q.n - 1, FLAT_AND_SORTED, 0, &t));
@@ -180,21 +181,17 @@ BODY(rewrite)
 	q = (struct ts_query){NULL, 0, 0};
 	if ((t = replace(&r, t)) != NULL)
 		write_tree(&r, t, &q);
-	return ex_ts_query_bytes(a, &q, &out->u.s);
+	return ex_ts_query_bytes(a, &q, out);
 }
 
-BODY(rewrite_by_query)
+BODY(rewrite)
 {
-	UNUSED(args);
 	UNUSED(n);
-	UNUSED(out);
-	return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "ts_rewrite with a query text is not supported");
+	out->null = false;
+	return ex_ts_rewrite(ctx->arena, args, &out->u.s);
 }
 
 static const struct ex_func funcs[] = {
-    FN_VOLATILE(
-	3685, "ts_rewrite", rewrite_by_query, EX_TSQUERY, EX_TSQUERY, EX_TEXT),
     FN(3684, "ts_rewrite", rewrite, EX_TSQUERY, EX_TSQUERY, EX_TSQUERY,
 	EX_TSQUERY),
 };

@@ -25,7 +25,6 @@ select jsonb_path_query('"2024 100"', '$.datetime("YYYY DDD")');
 drop table counted;
 drop view one;
 drop type pair;
-select ts_rewrite('a', 'select ''a''::tsquery, ''b''::tsquery');
 create text search dictionary mine (template = synonym, synonyms = mine);
 create schema granted grant usage on schema public to public;
 select v from (values (1.0), (1.00)) v order by v using *<;

@@ -139,38 +139,61 @@ call_of(struct sql_bind *b, struct sql_sub *sub, struct expr *const *left,
 
 /* ---- one value ---- */
 
+/* Whether the clause's expressions stand for equal ones of the select list. */
+static bool
+matches_outputs(const char *clause)
+{
+	return strcmp(clause, "ORDER BY") == 0 ||
+	       strcmp(clause, "GROUP BY") == 0 ||
+	       strcmp(clause, "DISTINCT ON") == 0;
+}
+
+/* The tokens leave out the left side of a comparison. Its literals that had no
+ * type are in the test. */
+static bool
+tests_alike(const struct sql_sub *x, const struct sql_sub *y)
+{
+	if (x->kind != y->kind || x->n_left != y->n_left)
+		return false;
+	for (uint32_t i = 0; i < x->n_left; i++)
+		if (!ex_equal(x->left[i], y->left[i]))
+			return false;
+	return !x->n_left || ex_equal(x->test, y->test);
+}
+
 /* GROUP BY, DISTINCT and ORDER BY match expressions by equality, and calls are
  * equal only if their functions are. So a subquery that repeats an earlier one
  * of the same query calls that one. WHERE is left out, since its subqueries may
- * become joins. Those from number `first` on were bound for the repetition. */
+ * become joins. Elsewhere a volatile subquery keeps a result of its own. Those
+ * from number `first` on were bound for the repetition. */
 static void
-share_repetition(struct sql_ectx *c, const struct sql_expr *e, uint32_t first,
-    struct expr *call)
+share_repetition(struct sql_ectx *c, const char *tokens, uint32_t first,
+    struct sql_sub *sub, struct expr *call)
 {
 	struct sql_nested *found = &c->b->nest.found;
-	struct sql_sub *sub = found->subs[found->n_subs - 1];
 	const struct sql_boundary *x = sub->boundary;
 
-	if (!e->u.query.tokens || x->volatile_ || !c->scope ||
-	    c->scope->first || c->scope->lateral ||
+	if (!tokens || !c->scope || c->scope->first || c->scope->lateral ||
 	    strcmp(c->clause, "WHERE") == 0 ||
 	    strcmp(c->clause, "JOIN conditions") == 0)
+		return;
+	sub->tokens = tokens;
+	if (x->volatile_ && !matches_outputs(c->clause))
 		return;
 	for (uint32_t i = first; i-- > 0 && first - i <= SQL_COLUMNS_OUT_MAX;) {
 		const struct sql_sub *old = found->subs[i];
 
 		if (!old->tokens || old->boundary->outer != x->outer ||
 		    old->boundary->n_captures != x->n_captures ||
-		    strcmp(old->tokens, e->u.query.tokens) != 0)
+		    strcmp(old->tokens, tokens) != 0 || !tests_alike(old, sub))
 			continue;
 		call->u.func = &old->func;
-		for (uint32_t k = first; k < found->n_subs; k++) {
+		for (uint32_t k = first; k <= sub->number; k++) {
 			found->subs[k]->joined = true;
 			found->subs[k]->tokens = NULL;
 		}
 		return;
 	}
-	sub->tokens = e->u.query.tokens;
 }
 
 static struct err *
@@ -323,12 +346,15 @@ bind_comparison(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 			   : e->kind == SQL_E_IN_SUBQUERY
 			       ? (struct sql_op){NULL, "="}
 			       : e->u.query.op;
+	const char *tokens = single ? NULL : e->u.query.tokens;
+	uint32_t first = c->b->nest.found.n_subs;
 	struct sql_op equal = {NULL, "="};
 	struct sql_sub *sub;
 	struct expr **left;
 
 	TRY(bind_query(c, (single ? e->args[1] : e)->u.query.select, &sub));
 	TRY(bind_left(c, e->args[0], &left, &sub->n_left));
+	sub->left = left;
 	if (sub->n_left != sub->query->n_visible)
 		return err_at(
 		    ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
@@ -349,11 +375,13 @@ bind_comparison(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	    finds_user_operator(c->b, equal, sub, left)) {
 		TRY(bind_test(c, e, op, sub, left));
 		*out = call_of(c->b, sub, left, EX_BOOL, e->position);
+		share_repetition(c, tokens, first, sub, *out);
 		return NULL;
 	}
 	sub->kind = SQL_SUB_ANY;
 	TRY(bind_test(c, e, equal, sub, left));
 	*out = call_of(c->b, sub, left, EX_BOOL, e->position);
+	share_repetition(c, tokens, first, sub, *out);
 	*out = ex_op(c->b->arena, EX_NOT, EX_BOOL,
 	    arena_dup(c->b->arena, out, sizeof *out), 1);
 	return NULL;
@@ -363,12 +391,14 @@ struct err *
 sql_bind_subquery(
     struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 {
-	uint32_t first = c->b->nest.found.n_subs;
+	const struct sql_nested *found = &c->b->nest.found;
+	uint32_t first = found->n_subs;
 
 	TRY(sql_check_stack(c->b->arena, e->position));
 	if (e->n_args)
 		return bind_comparison(c, e, out);
 	TRY(bind_value(c, e, out));
-	share_repetition(c, e, first, *out);
+	share_repetition(
+	    c, e->u.query.tokens, first, found->subs[found->n_subs - 1], *out);
 	return NULL;
 }

@@ -204,7 +204,8 @@ struct sql_sub {
 	const char *tokens; /* if a repetition may share it; else NULL */
 	bool joined; /* it never runs: it became a join, or repeats another */
 	uint32_t n_left;
-	struct expr *test; /* over the left values, then the query's columns */
+	struct expr **left; /* as they were bound */
+	struct expr *test;  /* over the left values, then the query's columns */
 };
 
 /* ---- WITH ---- */

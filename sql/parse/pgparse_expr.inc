@@ -440,8 +440,7 @@ sublink(struct conv *c, const SubLink *s)
 		need_args(c, e, 1);
 		defer_expr(c, s->testexpr, &e->args[0]);
 	}
-	if (!s->testexpr)
-		e->u.query.tokens = subquery_tokens(c, s->location);
+	e->u.query.tokens = subquery_tokens(c, s->location);
 	defer_select(c, s->subselect, &e->u.query.select);
 	return e;
 }

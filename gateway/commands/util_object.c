@@ -247,7 +247,8 @@ look_up_relation(struct dropping *x, const struct sql_name *n,
 	    !gw_target_relation(x->p, n, false, &key) &&
 	    key.part == GW_TARGET_KEY_INDEX)
 		return key_needs_index(a, &key.object->u.table);
-	if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE))
+	if (err_is(e, ERRCODE_INSUFFICIENT_PRIVILEGE) ||
+	    err_is(e, ERRCODE_INVALID_SCHEMA_NAME))
 		return gw_without_position(e);
 	if (e && err_is(e, ERRCODE_WRONG_OBJECT_TYPE))
 		return e;

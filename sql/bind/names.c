@@ -282,10 +282,19 @@ sql_find_command_relation(struct arena *a, const struct sql_env *env,
     const struct sql_name *n, bool if_exists, const struct cl_object **out)
 {
 	struct sql_env local = *env;
+	struct err *e;
 
 	if (if_exists && n->schema)
 		local.n_path = 0;
-	return sql_find_relation(a, &local, n, out);
+	e = sql_find_relation(a, &local, n, out);
+	/* Unlike a query, a command reports the schema. The qualifier may also
+	 * name a database. */
+	if (!if_exists && n->schema && err_is(e, ERRCODE_UNDEFINED_TABLE) &&
+	    !sql_schema_id(env->catalog, env->database, str_c(n->schema)) &&
+	    !cl_find_name(env->catalog, CL_DATABASE, 0, str_c(n->schema)))
+		return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
+		    "schema \"%s\" does not exist", n->schema);
+	return e;
 }
 
 static struct err *

@@ -15,13 +15,15 @@
 #include "gateway/commands/index/index_statistics.h"
 #include "gateway/routine/as_owner.h"
 #include "sql/bind/modify/series_rules.h"
+#include "sql/bind/system.h"
 
 static struct err *
 find_table(
     struct gw_portal *p, const struct sql_name *n, const struct cl_table **out)
 {
 	const struct cl_object *o;
-	struct err *e = sql_find_relation(p->arena, &p->env, n, &o);
+	struct err *e =
+	    sql_find_command_relation(p->arena, &p->env, n, false, &o);
 
 	*out = NULL;
 	if (e) {

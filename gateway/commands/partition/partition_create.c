@@ -6,6 +6,7 @@
 #include "gateway/schema/placing.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/system.h"
 
 static struct err *
 find_parent(struct gw_portal *p, const struct sql_create_table *ct,
@@ -15,7 +16,7 @@ find_parent(struct gw_portal *p, const struct sql_create_table *ct,
 	const struct cl_object *o;
 
 	TRY(gw_without_position(
-	    sql_find_relation(p->arena, &p->env, name, &o)));
+	    sql_find_command_relation(p->arena, &p->env, name, false, &o)));
 	if (o->kind != CL_TABLE || o->u.table.query)
 		return ERR(p->arena, ERRCODE_WRONG_OBJECT_TYPE,
 		    "inherited relation \"%s\" is not a table or foreign table",

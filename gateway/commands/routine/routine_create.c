@@ -1,4 +1,5 @@
 /* CREATE FUNCTION and CREATE PROCEDURE. */
+#include "cluster/roles.h"
 #include "gateway/commands/create.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/plpgsql/call.h"
@@ -26,11 +27,16 @@ read_language(
 	f->language = CL_LANGUAGE_PLPGSQL;
 	if (strcmp(name, "plpgsql") == 0)
 		return NULL;
-	if (strcmp(name, "c") == 0 || strcmp(name, "internal") == 0)
-		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "language \"%s\" is not supported", name);
-	return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
-	    "language \"%s\" does not exist", name);
+	if (strcmp(name, "c") != 0 && strcmp(name, "internal") != 0)
+		return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "language \"%s\" does not exist", name);
+	/* Schemas for hosted servers catch this error, and fall back to SQL. */
+	if (!cl_role_is_superuser(p->env.catalog, p->env.role) &&
+	    !sql_written_for(p->arena, &p->env, SQL_RELEASE_11))
+		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "permission denied for language %s", name);
+	return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "language \"%s\" is not supported", name);
 }
 
 /* ---- the body ---- */

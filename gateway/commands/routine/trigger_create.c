@@ -78,8 +78,8 @@ find_relation(struct creating *x)
 	const struct sql_create_trigger *tree = x->tree;
 	const struct cl_object *other;
 
-	TRY(gw_without_position(
-	    sql_find_relation(x->a, &x->env, &tree->table, &x->on)));
+	TRY(gw_without_position(sql_find_command_relation(
+	    x->a, &x->env, &tree->table, false, &x->on)));
 	if (x->on->kind != CL_VIEW &&
 	    (x->on->kind != CL_TABLE || x->on->u.table.query))
 		return err_detail(ERR(x->a, ERRCODE_WRONG_OBJECT_TYPE,
@@ -95,8 +95,8 @@ find_relation(struct creating *x)
 	    x->on->id, CL_TRIGGER_PRIVILEGE));
 	if (!tree->referenced.name)
 		return NULL;
-	TRY(gw_without_position(
-	    sql_find_relation(x->a, &x->env, &tree->referenced, &other)));
+	TRY(gw_without_position(sql_find_command_relation(
+	    x->a, &x->env, &tree->referenced, false, &other)));
 	x->trigger.referenced = cl_object_oid(other);
 	return cl_require(x->a, x->env.catalog, x->env.role, other->kind,
 	    other->id, CL_TRIGGER_PRIVILEGE);

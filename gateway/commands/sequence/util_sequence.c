@@ -10,6 +10,7 @@
 #include "gateway/txn/overlay.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/access.h"
+#include "sql/bind/system.h"
 
 /* ---- OWNED BY ---- */
 
@@ -26,7 +27,7 @@ find_owner(struct gw_portal *p, const struct gw_seq_options *o,
 	out->table = out->column = 0;
 	if (o->owned != GW_OWNED_BY)
 		return NULL;
-	TRY(sql_find_relation(a, &p->env, &o->table, &rel));
+	TRY(sql_find_command_relation(a, &p->env, &o->table, false, &rel));
 	if (rel->kind != CL_TABLE)
 		return err_detail(
 		    ERR(a, ERRCODE_WRONG_OBJECT_TYPE,

@@ -15,6 +15,7 @@
 #include "gateway/schema/renumber.h"
 #include "gateway/worker/access.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/system.h"
 #include "sql/define/computed.h"
 #include "sql/partition/tree.h"
 
@@ -75,7 +76,8 @@ list_named(struct listing *l, const struct gw_truncate *t)
 	for (uint32_t i = 0; i < t->tables->n; i++) {
 		const struct sql_name *name = &t->tables->items[i];
 		const struct cl_object *o;
-		struct err *e = sql_find_relation(l->arena, &env, name, &o);
+		struct err *e =
+		    sql_find_command_relation(l->arena, &env, name, false, &o);
 
 		if (e) {
 			e->position = 0;

@@ -184,7 +184,7 @@ find_parent(struct gw_portal *p, const struct sql_name *n,
 	TRY(gw_without_position(sql_check_database(p->arena, &p->env, n)));
 	if (namesake && gw_names_new_relation(p, n, made))
 		return NULL;
-	e = sql_find_relation(p->arena, &p->env, n, &o);
+	e = sql_find_command_relation(p->arena, &p->env, n, false, &o);
 	/* Earlier releases also found a new table that is not on the path. */
 	if (namesake && !n->schema && err_is(e, ERRCODE_UNDEFINED_TABLE)) {
 		if (sql_written_for(p->arena, &p->env, SQL_RELEASE_11))

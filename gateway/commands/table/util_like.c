@@ -5,6 +5,7 @@
 #include "gateway/schema/rebind.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/new_refusal.h"
+#include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/define/definition.h"
 
@@ -150,7 +151,8 @@ static struct err *
 find_source(struct gw_portal *p, const struct sql_name *name,
     const struct cl_object **out)
 {
-	struct err *e = sql_find_relation(p->arena, &p->env, name, out);
+	struct err *e =
+	    sql_find_command_relation(p->arena, &p->env, name, false, out);
 	uint32_t oid;
 
 	if (!e || sql_user_type_find(p->arena, &p->env, name, &oid) ||

@@ -20,6 +20,7 @@
 #include "gateway/session/txn/txn_series.h"
 #include "sql/access/need.h"
 #include "sql/bind/modify/series_rules.h"
+#include "sql/bind/system.h"
 #include "sql/rewrite/policy.h"
 #include "sql/rewrite/target.h"
 #include "sql/rewrite/value_types.h"
@@ -50,8 +51,11 @@ find_table(struct gw_portal *p, const struct sql_copy *copy,
 	const struct cl_object *o;
 	struct err *e;
 
-	if (!sql_find_relation(p->arena, &p->env, &copy->table, &o) &&
-	    o->kind == CL_VIEW)
+	e = sql_find_command_relation(
+	    p->arena, &p->env, &copy->table, false, &o);
+	if (err_is(e, ERRCODE_INVALID_SCHEMA_NAME))
+		return e;
+	if (!e && o->kind == CL_VIEW)
 		return copy_view(p, copy, &o->u.view, out);
 	e = sql_find_table(p->arena, &p->env, &copy->table, out);
 	if (e)

@@ -145,6 +145,7 @@ matches_outputs(const char *clause)
 {
 	return strcmp(clause, "ORDER BY") == 0 ||
 	       strcmp(clause, "GROUP BY") == 0 ||
+	       strcmp(clause, "HAVING") == 0 ||
 	       strcmp(clause, "DISTINCT ON") == 0;
 }
 
@@ -177,8 +178,9 @@ share_repetition(struct sql_ectx *c, const char *tokens, uint32_t first,
 	    strcmp(c->clause, "WHERE") == 0 ||
 	    strcmp(c->clause, "JOIN conditions") == 0)
 		return;
-	sub->tokens = tokens;
-	if (x->volatile_ && !matches_outputs(c->clause))
+	/* Such a subquery, or one inside it, may run once and keep its result.
+	 */
+	if (x->volatile_ && (!x->n_captures || first != sub->number))
 		return;
 	for (uint32_t i = first; i-- > 0 && first - i <= SQL_COLUMNS_OUT_MAX;) {
 		const struct sql_sub *old = found->subs[i];
@@ -187,6 +189,8 @@ share_repetition(struct sql_ectx *c, const char *tokens, uint32_t first,
 		    old->boundary->n_captures != x->n_captures ||
 		    strcmp(old->tokens, tokens) != 0 || !tests_alike(old, sub))
 			continue;
+		if (x->volatile_ && !matches_outputs(c->clause))
+			return;
 		call->u.func = &old->func;
 		for (uint32_t k = first; k <= sub->number; k++) {
 			found->subs[k]->joined = true;
@@ -194,6 +198,7 @@ share_repetition(struct sql_ectx *c, const char *tokens, uint32_t first,
 		}
 		return;
 	}
+	sub->tokens = tokens;
 }
 
 static struct err *

@@ -376,14 +376,15 @@ expr_over(
 
 #define SUBQUERY_COMPARED_MAX 16384u /* bytes */
 
-/* Returns the tokens from `location` to the parenthesis that closes the first.
- */
+/* Returns the tokens from `location` to the parenthesis that ends the subquery.
+ * A comparison begins at its operator, which may be written OPERATOR(...). */
 static const char *
 subquery_tokens(struct conv *c, int location)
 {
 	const char *from = c->in->sql + (location < 0 ? 0 : location);
 	struct sql_lexer x = {
 	    .text = str_of(from, strnlen(from, SUBQUERY_COMPARED_MAX))};
+	bool past_operator = false;
 	int depth = 0;
 	struct buf b;
 
@@ -405,8 +406,12 @@ subquery_tokens(struct conv *c, int location)
 		    strchr("(),'\"$", from[t.end]))
 			buf_u8(&b, ' ');
 		depth += sql_token_is_char(x.text, t, '(');
-		if (sql_token_is_char(x.text, t, ')') && --depth == 0)
+		if (!sql_token_is_char(x.text, t, ')') || --depth)
+			continue;
+		if (past_operator ||
+		    !str_has_prefix(buf_view(&b), STR("operator ")))
 			return buf_cstr(&b);
+		past_operator = true;
 	}
 	return NULL;
 }

@@ -21,6 +21,9 @@ SELECT id IN (SELECT customer FROM purchase), id + 1 IN (SELECT customer FROM pu
     (SELECT 2) IN (SELECT customer FROM purchase), (SELECT 3) IN (SELECT customer FROM purchase)
 FROM customer ORDER BY id;
 SELECT 1 IN (SELECT customer FROM purchase), 7 IN (SELECT customer FROM purchase), 1 IN (SELECT customer FROM purchase);
+SELECT 1 OPERATOR(pg_catalog.=) ANY (SELECT 1), 1 OPERATOR(pg_catalog.=) ANY (SELECT 2),
+    1 operator (pg_catalog.=) ANY (SELECT length(name)), 1 operator (pg_catalog.=) ANY (SELECT id) FROM customer ORDER BY id;
+SELECT DISTINCT id OPERATOR(pg_catalog.=) ANY (SELECT 1) FROM customer ORDER BY id OPERATOR(pg_catalog.=) ANY (SELECT 1);
 SELECT name < ANY (SELECT 'B'), name COLLATE "en-x-icu" < ANY (SELECT 'B') FROM customer ORDER BY id;
 \set VERBOSITY sqlstate
 SELECT id + 1 IN (SELECT customer FROM purchase) FROM customer GROUP BY id IN (SELECT customer FROM purchase);
@@ -34,3 +37,10 @@ CREATE SEQUENCE s;
 SELECT (SELECT nextval('s')), (SELECT nextval('s'));
 SELECT DISTINCT ON ((SELECT nextval('s') + 0 * id)) (SELECT nextval('s') + 0 * id) FROM customer;
 SELECT currval('s');
+SELECT (SELECT nextval('s')) > 0 FROM customer ORDER BY id + (SELECT nextval('s'));
+SELECT (SELECT nextval('s') + 0 * id) > 0 FROM customer ORDER BY id + (SELECT nextval('s') + 0 * id);
+SELECT currval('s');
+SELECT (SELECT count(*) FROM upto(customer)) FROM purchase
+GROUP BY (SELECT count(*) FROM upto(customer)) HAVING (SELECT count(*) FROM upto(customer)) > 1;
+SELECT DISTINCT (SELECT count(*) FROM upto(customer)), (SELECT count(*) FROM upto(customer)) + 1 FROM purchase
+ORDER BY (SELECT count(*) FROM upto(customer));

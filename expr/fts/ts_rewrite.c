@@ -184,6 +184,20 @@ ex_ts_rewrite(struct arena *a, const struct val args[3], struct str *out)
 	return ex_ts_query_bytes(a, &q, out);
 }
 
+struct err *
+ex_ts_sort(struct arena *a, struct str *query)
+{
+	struct ts_query q = ex_ts_query(a, *query), sorted = {NULL, 0, 0};
+	struct rewriting r = {.arena = a};
+	struct tree *t;
+
+	if (!q.n)
+		return NULL;
+	TRY(tree_of(a, &q, q.n - 1, FLAT_AND_SORTED, 0, &t));
+	write_tree(&r, t, &sorted);
+	return ex_ts_query_bytes(a, &sorted, query);
+}
+
 BODY(rewrite)
 {
 	UNUSED(n);

@@ -7,5 +7,7 @@
 /* The arguments are the query, the target and its substitute. None is NULL. */
 struct err *ex_ts_rewrite(
     struct arena *a, const struct val args[3], struct str *out);
+/* Puts the operands of AND and OR into the order in which they are matched. */
+struct err *ex_ts_sort(struct arena *a, struct str *query);
 
 #endif

@@ -9,6 +9,7 @@ struct rewriting {
 	struct buf query;
 	struct arena *scratch;
 	const struct val *row;
+	struct val *out;
 };
 
 static struct err *
@@ -53,9 +54,20 @@ check_columns(struct arena *a, const struct gw_plan *plan)
 	return NULL;
 }
 
+static struct err *
+sort_result(void *arg)
+{
+	struct rewriting *r = arg;
+	struct str query = buf_view(&r->query);
+
+	TRY(ex_ts_sort(r->query.arena, &query));
+	ex_set_str(r->out, query);
+	return NULL;
+}
+
 BODY(rewrite_by_query)
 {
-	struct rewriting r = {.row = NULL};
+	struct rewriting r = {.out = out};
 	const struct gw_query_text q = {.text = args[1].u.s,
 	    .check = check_columns,
 	    .sink = {take_rule, &r}};
@@ -64,8 +76,7 @@ BODY(rewrite_by_query)
 	buf_init(&r.query, ctx->arena);
 	buf_str(&r.query, args[0].u.s);
 	TRY(gw_query_text_run(ctx, &q));
-	ex_set_str(out, buf_view(&r.query));
-	return NULL;
+	return guard_run_ambient(ctx->arena, sort_result, &r);
 }
 
 static const struct ex_func funcs[] = {

@@ -6,7 +6,8 @@ INSERT INTO alias VALUES (1, 'rose', 'rose:* | flower'), (2, 'flower', 'bloom <-
 SELECT q, ts_rewrite(q, 'SELECT target, substitute FROM alias ORDER BY id')
 FROM unnest('{rose,"soft & old & bed","weed | stone",weed,"!rose & weed","c | b | a"}'::tsquery[]) q;
 SELECT ts_rewrite('rose', 'SELECT target, substitute FROM alias ORDER BY id DESC');
-SELECT ts_rewrite('b & a', 'SELECT target, substitute FROM alias WHERE false');
+SELECT ts_rewrite('a & b & (c | d | e)', 'SELECT target, substitute FROM alias WHERE false');
+SELECT ts_rewrite('x & y', $$SELECT 'x'::tsquery, 'a & b'::tsquery$$);
 SELECT ts_rewrite('rose', 'SELECT target FROM alias');
 SELECT ts_rewrite('rose', 'SELECT target, id FROM alias');
 SELECT ts_rewrite('rose', NULL::text) IS NULL;

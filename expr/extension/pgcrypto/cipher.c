@@ -194,6 +194,7 @@ read_type(struct str type, struct work *w)
 	w->cipher = raw_cipher(name, w->key.len);
 	w->mode = !mode.len || str_ieq(mode, STR("cbc")) ? "CBC"
 		  : str_ieq(mode, STR("ecb"))            ? "ECB"
+		  : str_ieq(mode, STR("cfb"))            ? "CFB"
 							 : NULL;
 	return w->cipher && w->mode &&
 		       (w->pads || str_ieq(padding, STR("none")))

@@ -377,11 +377,13 @@ pgp_key_id(struct arena *a, struct str bytes, struct str *out)
 
 	while (in.left) {
 		struct pgp_packet p;
+		struct err *e = pgp_packet_get(a, &in, &p);
 		struct pgp_key k;
 
-		TRY(pgp_packet_get(a, &in, &p));
+		/* The caller may have fetched only the start of a message. */
 		if (p.tag == PGP_ENCRYPTED || p.tag == PGP_ENCRYPTED_WITH_HASH)
 			break;
+		TRY(e);
 		if (is_subkey(p.tag)) {
 			TRY(read_public(a, &p.body, &k));
 			ids += can_encrypt(&k);

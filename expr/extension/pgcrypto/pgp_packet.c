@@ -13,6 +13,9 @@
 #define TWO_BYTES  192u
 #define PARTIAL    224u
 #define FIVE_BYTES 255u
+/* Long data goes in parts, since PostgreSQL refuses a length above 16 MB. */
+#define PART_BITS  16u
+#define PART_BYTES (1u << PART_BITS)
 
 struct err *
 pgp_error(struct arena *a, const char *message)
@@ -82,8 +85,11 @@ pgp_packet_get(struct arena *a, struct cur *in, struct pgp_packet *out)
 void
 pgp_packet_put(struct buf *b, enum pgp_tag tag, struct str body)
 {
-	ASSERT(body.len <= UINT32_MAX);
 	buf_u8(b, (uint8_t)(IS_PACKET | NEW_FORMAT | tag));
+	for (; body.len > PART_BYTES; body = str_skip(body, PART_BYTES)) {
+		buf_u8(b, PARTIAL + PART_BITS);
+		buf_put(b, body.p, PART_BYTES);
+	}
 	if (body.len < TWO_BYTES) {
 		buf_u8(b, (uint8_t)body.len);
 	} else if (body.len - TWO_BYTES < (PARTIAL - TWO_BYTES) << 8) {

@@ -11,5 +11,7 @@ SELECT pgp_sym_decrypt(decode('
 jAwEAwEDMkv+fbZi2X/SPQHpZL63NTEKFmLVGMtV7w6MG4jUPL33vhyhTNtOFETOz4bk7vMaWVEQgMnmrjIhwsjGN43suHGb
 nnyjolA=', 'base64'), 'key');
 SELECT pgp_sym_decrypt(pgp_sym_encrypt('back', 'key', 'cipher-algo=' || c), 'key') FROM unnest('{bf,cast5}'::text[]) c;
+-- PostgreSQL reads long data only in parts. This is the head of the encrypted packet.
+SELECT substr(pgp_sym_encrypt(repeat('x', 70000), 'key'), 16, 2);
 -- A message that would be too large to decompress is not written.
 SELECT length(pgp_sym_encrypt(repeat('x', 67108864), 'key', 'compress-algo=1'));

@@ -150,6 +150,7 @@ SELECT pgp_pub_encrypt('a', '');
 SELECT pgp_pub_encrypt('a', message) FROM keys;
 SELECT pgp_key_id(string_agg(public, '')) FROM keys;
 SELECT pgp_key_id('');
+SELECT pgp_key_id(substr(pgp_sym_encrypt(repeat('x', 1000), 'key'), 1, 100));
 SELECT pgp_key_id(m), pgp_pub_decrypt(m, secret)
 FROM keys, overlay(message PLACING '\x0000000000000000' FROM 4) m WHERE name = 'rsa';
 

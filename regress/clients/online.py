@@ -198,6 +198,22 @@ def concurrently_waits_for_copy_and_begin_atomic():
 
 
 @slow_claim
+def a_late_cancel_leaves_a_finished_index_to_its_writers():
+    a = fresh("set skaidb.ddl_wait = '60s'")
+    build, holder = stalled_build(a, "create unique index u on t (n)")
+    early, late = writer("begin", "insert into t values (-1, -1)"), writer()
+    run(holder, "commit")
+    wait_for(lambda: one(late, "select indisvalid from pg_index"
+                         " where indexrelid = 'u'::regclass"), 60, "it is built")
+    run(late, "begin", "insert into t values (-2, -2)")
+    a.cancel()
+    equal(build.end(), None)
+    run(late, "commit")
+    run(early, "commit")
+    equal(one(late, "select count(*) from t where n < 0"), 2)
+
+
+@slow_claim
 def writers_commit_without_the_entries_of_a_build_that_failed():
     for cancel in True, False:
         a = fresh("set skaidb.ddl_wait = '60s'")

@@ -378,10 +378,15 @@ drop_index(struct gw_change *ch, const struct cl_index *x)
 static struct err *
 decide_undo(struct gw_change *ch, void *arg)
 {
-	const struct gw_index_build *c = arg;
+	struct gw_index_build *c = arg;
 	const struct cl_index *x = cl_catalog_index(ch->catalog, c->id);
 
 	ch->unlogged = true;
+	/* A cancel comes too late once the build has ended. Open writers rely
+	 * on a public index, and could not commit without it. */
+	c->finished = c->interrupted && x && x->state == CL_INDEX_PUBLIC;
+	if (c->finished)
+		return NULL;
 	/* A copy gets an OID when it takes the place of the original. */
 	if (!x || (c->def->index->copy_of && x->oid))
 		return NULL;
@@ -414,6 +419,9 @@ gw_index_undo(
 	stays = gw_change_run(&undo, a, decide_undo, c);
 	if (cancelled)
 		fiber_cancel(fiber_self());
+	c->interrupted = false;
+	if (c->finished)
+		return NULL;
 	if (!stays && c->unknown) {
 		struct err *why = gw_stmt_check(s, a);
 
@@ -495,6 +503,7 @@ gw_index_build(struct gw_stmt *s, struct arena *a, struct gw_index_build *c)
 		TRY(propose_create(s, a, c));
 	}
 	e = c->id ? gw_index_wait(s, a, c->id) : NULL;
+	c->interrupted = e != NULL;
 	return e ? gw_index_undo(s, a, c, e) : NULL;
 }
 

@@ -39,6 +39,8 @@ struct gw_index_build {
 	struct str name; /* of that index */
 	uint32_t other;  /* an index of that name that is not ready; 0: none */
 	bool unknown;    /* the change may not have been applied */
+	/* Its own wait has failed; and the index turned out to be public. */
+	bool interrupted, finished;
 };
 /* Creates the index and waits until it is public. Undoes a failed build. */
 struct err *gw_index_build(

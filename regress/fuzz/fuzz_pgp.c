@@ -27,15 +27,15 @@ wrap(struct arena *a, struct str packets)
 	buf_init(&message, a);
 	buf_u8(&body, 4);
 	buf_u8(&body, aes->pgp_id);
-	pgp_s2k_put(&body, &s2k);
-	pgp_packet_put(&message, PGP_SESSION_FOR_PASSWORD, buf_view(&body));
+	ex_pgp_s2k_put(&body, &s2k);
+	ex_pgp_packet_put(&message, PGP_SESSION_FOR_PASSWORD, buf_view(&body));
 	body.len = 0;
-	ASSERT(!pgp_s2k_derive(a, &s2k, by_password.password, aes, &key));
+	ASSERT(!ex_pgp_s2k_derive(a, &s2k, by_password.password, aes, &key));
 	ASSERT(!ex_cipher_cfb(aes, EX_ENCRYPT, key, STR(""),
 	    str_of(prefix, sizeof prefix), &body));
 	ASSERT(!ex_cipher_cfb(aes, EX_ENCRYPT, key,
 	    arena_str(a, str_skip(buf_view(&body), 2)), packets, &body));
-	pgp_packet_put(&message, PGP_ENCRYPTED, buf_view(&body));
+	ex_pgp_packet_put(&message, PGP_ENCRYPTED, buf_view(&body));
 	return buf_view(&message);
 }
 
@@ -53,8 +53,8 @@ round_trip(const struct ex_ctx *ctx, struct str data)
 	    .separate_key = data.len % 11 < 5};
 	struct str message, back;
 
-	ASSERT(!pgp_encrypt(ctx, &o, &by_password, data, &message));
-	ASSERT(!pgp_decrypt(ctx, &o, &by_password, message, &back));
+	ASSERT(!ex_pgp_encrypt(ctx, &o, &by_password, data, &message));
+	ASSERT(!ex_pgp_decrypt(ctx, &o, &by_password, message, &back));
 	ASSERT(str_eq(data, back));
 }
 
@@ -69,15 +69,15 @@ as_key(const struct ex_ctx *ctx, struct str bytes)
 	struct str out;
 	size_t len = 0;
 
-	while (in.left && !pgp_packet_get(ctx->arena, &in, &p) &&
+	while (in.left && !ex_pgp_packet_get(ctx->arena, &in, &p) &&
 	       p.tag != PGP_SESSION_FOR_KEY)
 		len = bytes.len - in.left;
-	if (!pgp_public_key_read(ctx->arena, bytes, &key))
-		(void)pgp_encrypt(
+	if (!ex_pgp_public_key_read(ctx->arena, bytes, &key))
+		(void)ex_pgp_encrypt(
 		    ctx, &o, &(struct pgp_secret){.key = &key}, STR("x"), &out);
-	if (!pgp_secret_key_read(
+	if (!ex_pgp_secret_key_read(
 		ctx->arena, str_of(bytes.p, len), &by_password.password, &key))
-		(void)pgp_decrypt(ctx, &o, &(struct pgp_secret){.key = &key},
+		(void)ex_pgp_decrypt(ctx, &o, &(struct pgp_secret){.key = &key},
 		    str_skip(bytes, len), &out);
 }
 
@@ -93,11 +93,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	env.random = count_ev;
 	env.arg = &counter;
-	(void)pgp_key_id(a, bytes, &out);
+	(void)ex_pgp_key_id(a, bytes, &out);
 	if (str_utf8(bytes, NULL))
-		(void)pgp_dearmor(&ctx, bytes, &out);
-	(void)pgp_decrypt(&ctx, &o, &by_password, bytes, &out);
-	(void)pgp_decrypt(&ctx, &o, &by_password, wrap(a, bytes), &out);
+		(void)ex_pgp_dearmor(&ctx, bytes, &out);
+	(void)ex_pgp_decrypt(&ctx, &o, &by_password, bytes, &out);
+	(void)ex_pgp_decrypt(&ctx, &o, &by_password, wrap(a, bytes), &out);
 	as_key(&ctx, bytes);
 	round_trip(&ctx, bytes);
 	arena_free(a);

@@ -9,7 +9,7 @@
 /* ---- pgp_packet.c ---- */
 
 /* 39000. The messages are PostgreSQL's, since applications compare them. */
-struct err *pgp_error(struct arena *a, const char *message);
+struct err *ex_pgp_error(struct arena *a, const char *message);
 #define PGP_CORRUPT        "Wrong key or corrupt data"
 #define PGP_NO_CIPHER      "Unsupported cipher algorithm"
 #define PGP_NO_COMPRESSION "Unsupported compression algorithm"
@@ -40,16 +40,16 @@ struct pgp_packet {
 };
 
 /* Takes the next packet from `in`, which is not empty. */
-struct err *pgp_packet_get(
+struct err *ex_pgp_packet_get(
     struct arena *a, struct cur *in, struct pgp_packet *out);
-void pgp_packet_put(struct buf *b, enum pgp_tag tag, struct str body);
+void ex_pgp_packet_put(struct buf *b, enum pgp_tag tag, struct str body);
 /* A big number is unsigned and big-endian. */
-struct str pgp_number_get(struct cur *c);
-void pgp_number_put(struct buf *b, struct str number);
+struct str ex_pgp_number_get(struct cur *c);
+void ex_pgp_number_put(struct buf *b, struct str number);
 /* The sum of the bytes. */
-uint16_t pgp_checksum(struct str bytes);
+uint16_t ex_pgp_checksum(struct str bytes);
 #define PGP_SHA1_BYTES 20u
-struct err *pgp_sha1(
+struct err *ex_pgp_sha1(
     struct arena *a, struct str prefix, struct str data, struct str *out);
 
 /* ---- pgp_s2k.c: a key from a password ---- */
@@ -66,12 +66,12 @@ struct pgp_s2k {
 };
 
 /* The id of a hash algorithm, or 0. */
-uint8_t pgp_hash_named(struct str name);
+uint8_t ex_pgp_hash_named(struct str name);
 /* The code of the lowest count that is at least `bytes`. */
-uint8_t pgp_s2k_code(uint32_t bytes);
-struct err *pgp_s2k_get(struct arena *a, struct cur *c, struct pgp_s2k *out);
-void pgp_s2k_put(struct buf *b, const struct pgp_s2k *s);
-struct err *pgp_s2k_derive(struct arena *a, const struct pgp_s2k *s,
+uint8_t ex_pgp_s2k_code(uint32_t bytes);
+struct err *ex_pgp_s2k_get(struct arena *a, struct cur *c, struct pgp_s2k *out);
+void ex_pgp_s2k_put(struct buf *b, const struct pgp_s2k *s);
+struct err *ex_pgp_s2k_derive(struct arena *a, const struct pgp_s2k *s,
     struct str password, const struct ex_cipher *cipher, struct str *key);
 
 /* ---- pgp_key.c: public keys ---- */
@@ -94,18 +94,18 @@ struct pgp_key {
 };
 
 /* Both read the only subkey that can encrypt. `password` is NULL for none. */
-struct err *pgp_public_key_read(
+struct err *ex_pgp_public_key_read(
     struct arena *a, struct str bytes, struct pgp_key *out);
-struct err *pgp_secret_key_read(struct arena *a, struct str bytes,
+struct err *ex_pgp_secret_key_read(struct arena *a, struct str bytes,
     const struct str *password, struct pgp_key *out);
 /* Appends the body of a PGP_SESSION_FOR_KEY. */
-struct err *pgp_session_seal(const struct ex_ctx *ctx, const struct pgp_key *k,
-    const struct pgp_session *s, struct buf *body);
+struct err *ex_pgp_session_seal(const struct ex_ctx *ctx,
+    const struct pgp_key *k, const struct pgp_session *s, struct buf *body);
 /* Reads such a body. Leaves *out as it is if it is for another key. */
-struct err *pgp_session_open(struct arena *a, const struct pgp_key *k,
+struct err *ex_pgp_session_open(struct arena *a, const struct pgp_key *k,
     struct cur body, struct pgp_session *out);
 /* The id of a key, or of a message's key, as pgp_key_id() returns it. */
-struct err *pgp_key_id(struct arena *a, struct str bytes, struct str *out);
+struct err *ex_pgp_key_id(struct arena *a, struct str bytes, struct str *out);
 
 /* ---- pgp_message.c ---- */
 
@@ -126,15 +126,17 @@ struct pgp_secret {
 	struct str password;
 };
 
-struct err *pgp_encrypt(const struct ex_ctx *ctx, const struct pgp_options *o,
-    const struct pgp_secret *with, struct str data, struct str *out);
+struct err *ex_pgp_encrypt(const struct ex_ctx *ctx,
+    const struct pgp_options *o, const struct pgp_secret *with, struct str data,
+    struct str *out);
 /* Only `text` and `converts_crlf` of the options count. */
-struct err *pgp_decrypt(const struct ex_ctx *ctx, const struct pgp_options *o,
-    const struct pgp_secret *with, struct str message, struct str *out);
+struct err *ex_pgp_decrypt(const struct ex_ctx *ctx,
+    const struct pgp_options *o, const struct pgp_secret *with,
+    struct str message, struct str *out);
 
 /* ---- pgp_armor.c and pgp_functions.c ---- */
 
-struct err *pgp_dearmor(
+struct err *ex_pgp_dearmor(
     const struct ex_ctx *ctx, struct str text, struct str *out);
 
 extern const struct ex_funcs ex_funcs_armor, ex_funcs_pgp;

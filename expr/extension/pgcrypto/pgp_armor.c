@@ -135,7 +135,7 @@ split(struct arena *a, struct str text, struct str *headers, struct str *body)
 {
 	if (!take_frame(&text, STR("-----BEGIN"), body) ||
 	    !take_frame(&text, STR("-----END"), body))
-		return pgp_error(a, CORRUPT);
+		return ex_pgp_error(a, CORRUPT);
 	*headers = str_of(body->p, 0);
 	while (take_line(body).len)
 		headers->len = (size_t)(body->p - headers->p);
@@ -143,7 +143,7 @@ split(struct arena *a, struct str text, struct str *headers, struct str *body)
 }
 
 struct err *
-pgp_dearmor(const struct ex_ctx *ctx, struct str text, struct str *out)
+ex_pgp_dearmor(const struct ex_ctx *ctx, struct str text, struct str *out)
 {
 	struct str headers, body = {0};
 	uint8_t crc[CRC_BYTES];
@@ -158,7 +158,7 @@ pgp_dearmor(const struct ex_ctx *ctx, struct str text, struct str *out)
 	if (!at || ex_get_base64(ctx, str_skip(body, at), &sum) ||
 	    ex_get_base64(ctx, str_of(body.p, at - 1), &data) ||
 	    !str_eq(buf_view(&sum), crc24(buf_view(&data), crc)))
-		return pgp_error(ctx->arena, CORRUPT);
+		return ex_pgp_error(ctx->arena, CORRUPT);
 	*out = buf_view(&data);
 	return NULL;
 }
@@ -167,7 +167,7 @@ BODY(dearmor)
 {
 	UNUSED(n);
 	out->null = false;
-	return pgp_dearmor(ctx, args[0].u.s, &out->u.s);
+	return ex_pgp_dearmor(ctx, args[0].u.s, &out->u.s);
 }
 
 SET_OPEN(open_headers)
@@ -188,7 +188,7 @@ SET_NEXT(next_header)
 	if (*done)
 		return NULL;
 	if (!at)
-		return pgp_error(ctx->arena, CORRUPT);
+		return ex_pgp_error(ctx->arena, CORRUPT);
 	ex_set_str(&out[0], str_of(line.p, (size_t)(at - line.p)));
 	ex_set_str(&out[1], str_skip(line, out[0].u.s.len + SEPARATOR.len));
 	return NULL;

@@ -91,7 +91,7 @@ set_option(struct pgp_options *o, struct str name, struct str value)
 		return set_number(
 		    &o->s2k_count, n, PGP_S2K_COUNT_MIN, PGP_S2K_COUNT_MAX);
 	if (str_eq(name, STR("s2k-digest-algo"))) {
-		o->s2k_hash = pgp_hash_named(value);
+		o->s2k_hash = ex_pgp_hash_named(value);
 		return o->s2k_hash ? NULL : "Unsupported digest algorithm";
 	}
 	if (flag)
@@ -104,7 +104,7 @@ read_options(struct arena *a, struct str text, struct pgp_options *o)
 {
 	*o = (struct pgp_options){.cipher = ex_pgp_cipher_named(STR("aes128")),
 	    .s2k_mode = PGP_S2K_ITERATED,
-	    .s2k_hash = pgp_hash_named(STR("sha1")),
+	    .s2k_hash = ex_pgp_hash_named(STR("sha1")),
 	    .level = 6};
 	while (text.len) {
 		struct str name = take_word(a, &text), value = {0};
@@ -115,7 +115,7 @@ read_options(struct arena *a, struct str text, struct pgp_options *o)
 		if (value.len && (!text.len || str_take_char(&text, ',')))
 			wrong = set_option(o, name, value);
 		if (wrong)
-			return pgp_error(a, wrong);
+			return ex_pgp_error(a, wrong);
 	}
 	return NULL;
 }
@@ -148,20 +148,20 @@ run_encryption(void *arg)
 	TRY(read_options(a, optional(x->args, x->n, 2), &o));
 	o.text = x->args[0].type != EX_BYTEA;
 	if (x->args[1].type == EX_BYTEA) {
-		TRY(pgp_public_key_read(a, x->args[1].u.s, &key));
+		TRY(ex_pgp_public_key_read(a, x->args[1].u.s, &key));
 		with.key = &key;
 	} else if (!with.password.len) {
-		return pgp_error(a, ILLEGAL);
+		return ex_pgp_error(a, ILLEGAL);
 	}
 	x->out->null = false;
-	return pgp_encrypt(x->ctx, &o, &with, x->args[0].u.s, &x->out->u.s);
+	return ex_pgp_encrypt(x->ctx, &o, &with, x->args[0].u.s, &x->out->u.s);
 }
 
 /* A volatile function is called outside guards, where polls do nothing. */
 BODY(encrypt_message)
 {
-	return guard_run_ambient(
-	    ctx->arena, run_encryption, &(struct encryption){ctx, args, n, out});
+	return guard_run_ambient(ctx->arena, run_encryption,
+	    &(struct encryption){ctx, args, n, out});
 }
 
 static struct err *
@@ -173,14 +173,14 @@ decrypt_with(const struct ex_ctx *ctx, const struct pgp_secret *with,
 	TRY(read_options(ctx->arena, options, &o));
 	o.text = out->type != EX_BYTEA;
 	out->null = false;
-	TRY(pgp_decrypt(ctx, &o, with, message, &out->u.s));
+	TRY(ex_pgp_decrypt(ctx, &o, with, message, &out->u.s));
 	return o.text ? ex_check_utf8(ctx->arena, out->u.s) : NULL;
 }
 
 BODY(sym_decrypt)
 {
 	if (!args[1].u.s.len)
-		return pgp_error(ctx->arena, ILLEGAL);
+		return ex_pgp_error(ctx->arena, ILLEGAL);
 	return decrypt_with(ctx, &(struct pgp_secret){NULL, args[1].u.s},
 	    args[0].u.s, optional(args, n, 2), out);
 }
@@ -190,7 +190,7 @@ BODY(pub_decrypt)
 {
 	struct pgp_key key;
 
-	TRY(pgp_secret_key_read(
+	TRY(ex_pgp_secret_key_read(
 	    ctx->arena, args[1].u.s, n > 2 ? &args[2].u.s : NULL, &key));
 	return decrypt_with(ctx, &(struct pgp_secret){.key = &key}, args[0].u.s,
 	    optional(args, n, 3), out);
@@ -200,14 +200,14 @@ BODY(key_id)
 {
 	UNUSED(n);
 	out->null = false;
-	return pgp_key_id(ctx->arena, args[0].u.s, &out->u.s);
+	return ex_pgp_key_id(ctx->arena, args[0].u.s, &out->u.s);
 }
 
 #define B EX_BYTEA
 #define T EX_TEXT
-#define ENCRYPT(id, name, ...)                                           \
-	FN_VOLATILE_IS(                                                        \
-	    EX_NO_EFFECT, id, "pgcrypto.pgp_" name, encrypt_message, B, __VA_ARGS__)
+#define ENCRYPT(id, name, ...)                                                 \
+	FN_VOLATILE_IS(EX_NO_EFFECT, id, "pgcrypto.pgp_" name,                 \
+	    encrypt_message, B, __VA_ARGS__)
 #define DECRYPT(id, name, body, ...)                                           \
 	FN(id, "pgcrypto.pgp_" name, body, __VA_ARGS__)
 static const struct ex_func funcs[] = {

@@ -40,27 +40,28 @@ read_public(struct arena *a, struct cur *c, struct pgp_key *k)
 
 	*k = (struct pgp_key){0};
 	if (cur_u8(c) != KEY_VERSION)
-		return pgp_error(a, "Only V4 key packets are supported");
+		return ex_pgp_error(a, "Only V4 key packets are supported");
 	(void)cur_be32(c); /* the time of its creation */
 	k->algorithm = cur_u8(c);
 	if (!can_encrypt(k))
 		return NULL;
-	k->modulus = pgp_number_get(c);
+	k->modulus = ex_pgp_number_get(c);
 	if (k->algorithm == ELGAMAL) {
-		k->generator = pgp_number_get(c);
-		k->power = pgp_number_get(c);
+		k->generator = ex_pgp_number_get(c);
+		k->power = ex_pgp_number_get(c);
 	} else if (k->algorithm == RSA_BOTH || k->algorithm == RSA_ENCRYPTS) {
-		k->exponent = pgp_number_get(c);
+		k->exponent = ex_pgp_number_get(c);
 	} else {
-		return pgp_error(a, "Unknown public-key encryption algorithm");
+		return ex_pgp_error(
+		    a, "Unknown public-key encryption algorithm");
 	}
 	if (!cur_ok(c))
-		return pgp_error(a, PGP_CORRUPT);
+		return ex_pgp_error(a, PGP_CORRUPT);
 	all.len -= c->left;
 	buf_init(&head, a);
 	buf_u8(&head, 0x99);
 	buf_be16(&head, (uint16_t)all.len);
-	TRY(pgp_sha1(a, buf_view(&head), all, &hash));
+	TRY(ex_pgp_sha1(a, buf_view(&head), all, &hash));
 	k->id = str_skip(hash, hash.len - PGP_KEY_ID_BYTES);
 	return NULL;
 }
@@ -98,15 +99,15 @@ find_subkey(struct arena *a, struct str bytes, enum pgp_tag wanted,
 		struct pgp_packet p;
 		struct pgp_key k;
 
-		TRY(pgp_packet_get(a, &in, &p));
+		TRY(ex_pgp_packet_get(a, &in, &p));
 		if (is_primary_key(p.tag) && primaries++)
-			return pgp_error(a, SEVERAL_KEYS);
+			return ex_pgp_error(a, SEVERAL_KEYS);
 		if (is_primary_key(p.tag) || is_ignored(p.tag))
 			continue;
 		if (!is_subkey(p.tag))
-			return pgp_error(a, "Unexpected packet in key data");
+			return ex_pgp_error(a, "Unexpected packet in key data");
 		if (p.tag != wanted)
-			return pgp_error(
+			return ex_pgp_error(
 			    a, wanted == PGP_PUBLIC_SUBKEY
 				   ? "Refusing to encrypt with secret key"
 				   : "Cannot decrypt with public key");
@@ -114,15 +115,15 @@ find_subkey(struct arena *a, struct str bytes, enum pgp_tag wanted,
 		if (!can_encrypt(&k))
 			continue;
 		if (out->id.len)
-			return pgp_error(a, "Several subkeys not supported");
+			return ex_pgp_error(a, "Several subkeys not supported");
 		*out = k;
 		*rest = p.body;
 	}
-	return out->id.len ? NULL : pgp_error(a, PGP_NO_KEY);
+	return out->id.len ? NULL : ex_pgp_error(a, PGP_NO_KEY);
 }
 
 struct err *
-pgp_public_key_read(struct arena *a, struct str bytes, struct pgp_key *out)
+ex_pgp_public_key_read(struct arena *a, struct str bytes, struct pgp_key *out)
 {
 	return find_subkey(a, bytes, PGP_PUBLIC_SUBKEY, out, &(struct cur){0});
 }
@@ -136,10 +137,10 @@ unprotect(struct arena *a, struct cur *c, struct str password)
 	struct pgp_s2k s2k;
 	struct buf plain;
 
-	TRY(pgp_s2k_get(a, c, &s2k));
+	TRY(ex_pgp_s2k_get(a, c, &s2k));
 	if (!cipher)
-		return pgp_error(a, PGP_NO_CIPHER);
-	TRY(pgp_s2k_derive(a, &s2k, password, cipher, &key));
+		return ex_pgp_error(a, PGP_NO_CIPHER);
+	TRY(ex_pgp_s2k_derive(a, &s2k, password, cipher, &key));
 	iv = cur_bytes(c, cipher->block_bytes);
 	buf_init(&plain, a);
 	TRY(ex_cipher_cfb(
@@ -149,7 +150,7 @@ unprotect(struct arena *a, struct cur *c, struct str password)
 }
 
 struct err *
-pgp_secret_key_read(struct arena *a, struct str bytes,
+ex_pgp_secret_key_read(struct arena *a, struct str bytes,
     const struct str *password, struct pgp_key *out)
 {
 	struct str numbers, hash;
@@ -160,28 +161,29 @@ pgp_secret_key_read(struct arena *a, struct str bytes,
 	TRY(find_subkey(a, bytes, PGP_SECRET_SUBKEY, out, &c));
 	protection = cur_u8(&c);
 	if (protection != IN_CLEAR && protection < WITH_SHA1)
-		return pgp_error(a, CORRUPT_KEY);
+		return ex_pgp_error(a, CORRUPT_KEY);
 	if (protection != IN_CLEAR && !password)
-		return pgp_error(a, "Need password for secret key");
+		return ex_pgp_error(a, "Need password for secret key");
 	if (protection != IN_CLEAR)
 		TRY(unprotect(a, &c, *password));
 	numbers = str_of(c.p, c.left);
-	out->secret = pgp_number_get(&c);
+	out->secret = ex_pgp_number_get(&c);
 	/* RSA has two primes and an inverse too, which only save time. */
 	for (int i = 0; i < 3 && out->algorithm != ELGAMAL; i++)
-		(void)pgp_number_get(&c);
+		(void)ex_pgp_number_get(&c);
 	if (!cur_ok(&c))
-		return pgp_error(a, PGP_CORRUPT);
+		return ex_pgp_error(a, PGP_CORRUPT);
 	numbers.len -= c.left;
 	if (protection == WITH_SHA1) {
-		TRY(pgp_sha1(a, STR(""), numbers, &hash));
+		TRY(ex_pgp_sha1(a, STR(""), numbers, &hash));
 		intact = str_eq(cur_bytes(&c, PGP_SHA1_BYTES), hash);
 	} else {
-		intact = cur_be16(&c) == pgp_checksum(numbers);
+		intact = cur_be16(&c) == ex_pgp_checksum(numbers);
 	}
 	if (intact && cur_done(&c))
 		return NULL;
-	return pgp_error(a, protection == IN_CLEAR ? CORRUPT_KEY : PGP_CORRUPT);
+	return ex_pgp_error(
+	    a, protection == IN_CLEAR ? CORRUPT_KEY : PGP_CORRUPT);
 }
 
 /* ---- arithmetic ---- */
@@ -240,7 +242,7 @@ evaluate(struct arena *a, struct formula f, struct str *out)
 		buf_lenstr(&request, f.operands[i]);
 	}
 	TRY(sandbox_call_cancellable(a, compute, buf_view(&request), out));
-	return out->len ? NULL : pgp_error(a, "Math operation failed");
+	return out->len ? NULL : ex_pgp_error(a, "Math operation failed");
 }
 
 #define ONE STR("\1")
@@ -254,7 +256,7 @@ put_result(struct buf *b, struct str factor, struct str base,
 	TRY(evaluate(b->arena,
 	    (struct formula){.operands = {factor, base, exponent, modulus}},
 	    &result));
-	pgp_number_put(b, result);
+	ex_pgp_number_put(b, result);
 	return NULL;
 }
 
@@ -270,7 +272,7 @@ pad(const struct ex_ctx *ctx, const struct pgp_session *s, size_t len,
 	struct buf b;
 
 	if (len < PADDING_MIN + payload)
-		return pgp_error(ctx->arena, "Public key too short");
+		return ex_pgp_error(ctx->arena, "Public key too short");
 	buf_init(&b, ctx->arena);
 	buf_be16(&b, 2);
 	while (b.len < len - payload - 1) {
@@ -284,13 +286,13 @@ pad(const struct ex_ctx *ctx, const struct pgp_session *s, size_t len,
 	buf_u8(&b, 0);
 	buf_u8(&b, s->cipher->pgp_id);
 	buf_str(&b, s->key);
-	buf_be16(&b, pgp_checksum(s->key));
+	buf_be16(&b, ex_pgp_checksum(s->key));
 	*out = buf_view(&b);
 	return NULL;
 }
 
 struct err *
-pgp_session_seal(const struct ex_ctx *ctx, const struct pgp_key *k,
+ex_pgp_session_seal(const struct ex_ctx *ctx, const struct pgp_key *k,
     const struct pgp_session *s, struct buf *body)
 {
 	struct str padded, nonce;
@@ -318,8 +320,8 @@ unpad(struct arena *a, struct str padded, struct pgp_session *out)
 
 	out->cipher = ex_pgp_cipher(cur_u8(&c));
 	out->key = cur_bytes(&c, out->cipher ? out->cipher->key_bytes : 0);
-	ok = ok && out->cipher && cur_be16(&c) == pgp_checksum(out->key);
-	return ok && cur_done(&c) ? NULL : pgp_error(a, WRONG_KEY);
+	ok = ok && out->cipher && cur_be16(&c) == ex_pgp_checksum(out->key);
+	return ok && cur_done(&c) ? NULL : ex_pgp_error(a, WRONG_KEY);
 }
 
 static const char any_key[PGP_KEY_ID_BYTES];
@@ -330,11 +332,11 @@ read_recipient(struct arena *a, struct cur *body, struct str *id)
 	bool known = cur_u8(body) == SESSION_VERSION;
 
 	*id = cur_bytes(body, PGP_KEY_ID_BYTES);
-	return known && cur_ok(body) ? NULL : pgp_error(a, PGP_CORRUPT);
+	return known && cur_ok(body) ? NULL : ex_pgp_error(a, PGP_CORRUPT);
 }
 
 struct err *
-pgp_session_open(struct arena *a, const struct pgp_key *k, struct cur body,
+ex_pgp_session_open(struct arena *a, const struct pgp_key *k, struct cur body,
     struct pgp_session *out)
 {
 	struct formula f = {
@@ -345,12 +347,12 @@ pgp_session_open(struct arena *a, const struct pgp_key *k, struct cur body,
 	if (!str_eq(id, k->id) && !str_eq(id, str_of(any_key, sizeof any_key)))
 		return NULL;
 	if ((cur_u8(&body) == ELGAMAL) != f.divides)
-		return pgp_error(a, WRONG_KEY);
-	f.operands[BASE] = pgp_number_get(&body);
+		return ex_pgp_error(a, WRONG_KEY);
+	f.operands[BASE] = ex_pgp_number_get(&body);
 	if (f.divides)
-		f.operands[FACTOR] = pgp_number_get(&body);
+		f.operands[FACTOR] = ex_pgp_number_get(&body);
 	if (!cur_done(&body))
-		return pgp_error(a, PGP_CORRUPT);
+		return ex_pgp_error(a, PGP_CORRUPT);
 	TRY(evaluate(a, f, &padded));
 	return unpad(a, padded, out);
 }
@@ -368,7 +370,7 @@ id_text(struct arena *a, struct str id)
 }
 
 struct err *
-pgp_key_id(struct arena *a, struct str bytes, struct str *out)
+ex_pgp_key_id(struct arena *a, struct str bytes, struct str *out)
 {
 	unsigned primaries = 0, ids = 0;
 	struct cur in = cur_of(bytes);
@@ -377,7 +379,7 @@ pgp_key_id(struct arena *a, struct str bytes, struct str *out)
 
 	while (in.left) {
 		struct pgp_packet p;
-		struct err *e = pgp_packet_get(a, &in, &p);
+		struct err *e = ex_pgp_packet_get(a, &in, &p);
 		struct pgp_key k;
 
 		/* The caller may have fetched only the start of a message. */
@@ -396,11 +398,11 @@ pgp_key_id(struct arena *a, struct str bytes, struct str *out)
 		} else if (is_primary_key(p.tag)) {
 			primaries++;
 		} else if (!is_ignored(p.tag)) {
-			return pgp_error(a, PGP_CORRUPT);
+			return ex_pgp_error(a, PGP_CORRUPT);
 		}
 	}
 	if (ids > 1 || primaries > 1)
-		return pgp_error(a, SEVERAL_KEYS);
+		return ex_pgp_error(a, SEVERAL_KEYS);
 	*out = ids ? id_text(a, id) : STR("SYMKEY");
-	return ids || has_password ? NULL : pgp_error(a, PGP_NO_KEY);
+	return ids || has_password ? NULL : ex_pgp_error(a, PGP_NO_KEY);
 }

@@ -46,7 +46,7 @@ run_zlib(const struct ex_ctx *ctx, int algorithm, int level, struct str in,
 	int status;
 
 	if (algorithm != PGP_ZIP && algorithm != PGP_ZLIB)
-		return pgp_error(ctx->arena, PGP_NO_COMPRESSION);
+		return ex_pgp_error(ctx->arena, PGP_NO_COMPRESSION);
 	status = level < 0 ? inflateInit2(&z, window)
 			   : deflateInit2(&z, level, Z_DEFLATED, window, 8,
 				 Z_DEFAULT_STRATEGY);
@@ -66,7 +66,7 @@ run_zlib(const struct ex_ctx *ctx, int algorithm, int level, struct str in,
 		out->len += PIECE_BYTES - z.avail_out;
 	}
 	return status == Z_STREAM_END ? NULL
-				      : pgp_error(ctx->arena, PGP_CORRUPT);
+				      : ex_pgp_error(ctx->arena, PGP_CORRUPT);
 }
 
 /* ---- the encrypted packet ---- */
@@ -110,12 +110,12 @@ put_encrypted(const struct ex_ctx *ctx, const struct pgp_session *s,
 	buf_str(&plain, packets);
 	if (hashed) {
 		buf_str(&plain, HASH_HEAD);
-		TRY(pgp_sha1(ctx->arena, STR(""), buf_view(&plain), &hash));
+		TRY(ex_pgp_sha1(ctx->arena, STR(""), buf_view(&plain), &hash));
 		buf_str(&plain, hash);
 		buf_u8(&body, HASHED_VERSION);
 	}
 	TRY(run_cipher(s, EX_ENCRYPT, hashed, buf_view(&plain), &body));
-	pgp_packet_put(out, hashed ? PGP_ENCRYPTED_WITH_HASH : PGP_ENCRYPTED,
+	ex_pgp_packet_put(out, hashed ? PGP_ENCRYPTED_WITH_HASH : PGP_ENCRYPTED,
 	    buf_view(&body));
 	return NULL;
 }
@@ -134,7 +134,7 @@ get_encrypted(struct arena *a, const struct pgp_session *s,
 
 	if ((hashed && cur_u8(&p->body) != HASHED_VERSION) ||
 	    p->body.left < head + tail)
-		return pgp_error(a, PGP_CORRUPT);
+		return ex_pgp_error(a, PGP_CORRUPT);
 	buf_init(&plain, a);
 	TRY(run_cipher(
 	    s, EX_DECRYPT, hashed, str_of(p->body.p, p->body.left), &plain));
@@ -142,12 +142,12 @@ get_encrypted(struct arena *a, const struct pgp_session *s,
 	if (hashed) {
 		size_t covered = plain.len - PGP_SHA1_BYTES;
 
-		TRY(pgp_sha1(a, STR(""), str_of(plain.p, covered), &hash));
+		TRY(ex_pgp_sha1(a, STR(""), str_of(plain.p, covered), &hash));
 		intact &= !CRYPTO_memcmp(plain.p + covered, hash.p, hash.len);
 		intact &= !memcmp(plain.p + plain.len - tail, HASH_HEAD.p, 2);
 	}
 	*packets = str_of(plain.p + head, plain.len - head - tail);
-	return intact ? NULL : pgp_error(a, PGP_CORRUPT);
+	return intact ? NULL : ex_pgp_error(a, PGP_CORRUPT);
 }
 
 /* ---- encrypting ---- */
@@ -170,7 +170,7 @@ put_data(const struct ex_ctx *ctx, const struct pgp_options *o, struct str data,
 			buf_u8(&body, '\r');
 		buf_u8(&body, (uint8_t)data.p[i]);
 	}
-	pgp_packet_put(out, PGP_LITERAL, buf_view(&body));
+	ex_pgp_packet_put(out, PGP_LITERAL, buf_view(&body));
 	/* Otherwise the message could not be decompressed. */
 	TRY(ex_room(ctx, out->len));
 	if (o->compression == PGP_UNCOMPRESSED || o->level == 0)
@@ -179,7 +179,7 @@ put_data(const struct ex_ctx *ctx, const struct pgp_options *o, struct str data,
 	buf_u8(&body, (uint8_t)o->compression);
 	TRY(run_zlib(ctx, o->compression, o->level, buf_view(out), &body));
 	out->len = 0;
-	pgp_packet_put(out, PGP_COMPRESSED, buf_view(&body));
+	ex_pgp_packet_put(out, PGP_COMPRESSED, buf_view(&body));
 	return NULL;
 }
 
@@ -199,12 +199,12 @@ seal_by_password(const struct ex_ctx *ctx, const struct pgp_options *o,
 	TRY(ex_random_bytes(ctx, PGP_SALT_BYTES + 1, &random));
 	if (s2k.mode != PGP_S2K_SIMPLE)
 		s2k.salt = str_of(random + 1, PGP_SALT_BYTES);
-	s2k.count = o->s2k_count ? pgp_s2k_code((uint32_t)o->s2k_count)
+	s2k.count = o->s2k_count ? ex_pgp_s2k_code((uint32_t)o->s2k_count)
 				 : (uint8_t)(USUAL_COUNT_CODE + random[0] % 32);
-	TRY(pgp_s2k_derive(ctx->arena, &s2k, password, cipher, &key));
+	TRY(ex_pgp_s2k_derive(ctx->arena, &s2k, password, cipher, &key));
 	buf_u8(body, PASSWORD_VERSION);
 	buf_u8(body, cipher->pgp_id);
-	pgp_s2k_put(body, &s2k);
+	ex_pgp_s2k_put(body, &s2k);
 	if (!o->separate_key) {
 		s->key = key;
 		return NULL;
@@ -217,7 +217,7 @@ seal_by_password(const struct ex_ctx *ctx, const struct pgp_options *o,
 }
 
 struct err *
-pgp_encrypt(const struct ex_ctx *ctx, const struct pgp_options *o,
+ex_pgp_encrypt(const struct ex_ctx *ctx, const struct pgp_options *o,
     const struct pgp_secret *with, struct str data, struct str *out)
 {
 	struct pgp_session s = {.cipher = o->cipher};
@@ -229,9 +229,9 @@ pgp_encrypt(const struct ex_ctx *ctx, const struct pgp_options *o,
 	buf_init(&message, ctx->arena);
 	TRY(ex_random_bytes(ctx, s.cipher->key_bytes, &random));
 	s.key = str_of(random, s.cipher->key_bytes);
-	TRY(with->key ? pgp_session_seal(ctx, with->key, &s, &sealed)
+	TRY(with->key ? ex_pgp_session_seal(ctx, with->key, &s, &sealed)
 		      : seal_by_password(ctx, o, with->password, &s, &sealed));
-	pgp_packet_put(&message,
+	ex_pgp_packet_put(&message,
 	    with->key ? PGP_SESSION_FOR_KEY : PGP_SESSION_FOR_PASSWORD,
 	    buf_view(&sealed));
 	TRY(put_data(ctx, o, data, &packets));
@@ -251,12 +251,12 @@ open_by_password(struct arena *a, struct str password, struct cur body,
 	struct buf plain;
 
 	if (cur_u8(&body) != PASSWORD_VERSION)
-		return pgp_error(a, PGP_CORRUPT);
+		return ex_pgp_error(a, PGP_CORRUPT);
 	s->cipher = ex_pgp_cipher(cur_u8(&body));
-	TRY(pgp_s2k_get(a, &body, &s2k));
+	TRY(ex_pgp_s2k_get(a, &body, &s2k));
 	if (!s->cipher)
-		return pgp_error(a, PGP_NO_CIPHER);
-	TRY(pgp_s2k_derive(a, &s2k, password, s->cipher, &s->key));
+		return ex_pgp_error(a, PGP_NO_CIPHER);
+	TRY(ex_pgp_s2k_derive(a, &s2k, password, s->cipher, &s->key));
 	if (!body.left)
 		return NULL;
 	buf_init(&plain, a);
@@ -266,7 +266,7 @@ open_by_password(struct arena *a, struct str password, struct cur body,
 	s->key = str_skip(buf_view(&plain), 1);
 	return s->cipher && s->key.len == s->cipher->key_bytes
 		   ? NULL
-		   : pgp_error(a, PGP_CORRUPT);
+		   : ex_pgp_error(a, PGP_CORRUPT);
 }
 
 /* Reads the packets up to the encrypted one, which it leaves in *p. The first
@@ -279,12 +279,13 @@ find_session(struct arena *a, const struct pgp_secret *with, struct cur *in,
 
 	*s = (struct pgp_session){0};
 	while (in->left) {
-		TRY(pgp_packet_get(a, in, p));
+		TRY(ex_pgp_packet_get(a, in, p));
 		switch (p->tag) {
 		case PGP_SESSION_FOR_KEY:
 			has_recipient = true;
 			if (with->key && !s->cipher)
-				TRY(pgp_session_open(a, with->key, p->body, s));
+				TRY(ex_pgp_session_open(
+				    a, with->key, p->body, s));
 			break;
 		case PGP_SESSION_FOR_PASSWORD:
 			if (!with->key && !s->cipher)
@@ -297,14 +298,14 @@ find_session(struct arena *a, const struct pgp_secret *with, struct cur *in,
 		case PGP_ENCRYPTED_WITH_HASH:
 			if (s->cipher)
 				return NULL;
-			return pgp_error(a, with->key && has_recipient
-						? "Wrong key"
-						: PGP_CORRUPT);
+			return ex_pgp_error(a, with->key && has_recipient
+						   ? "Wrong key"
+						   : PGP_CORRUPT);
 		default:
-			return pgp_error(a, PGP_CORRUPT);
+			return ex_pgp_error(a, PGP_CORRUPT);
 		}
 	}
-	return pgp_error(a, PGP_CORRUPT);
+	return ex_pgp_error(a, PGP_CORRUPT);
 }
 
 static struct err *
@@ -312,8 +313,8 @@ only_packet(struct arena *a, struct str bytes, struct pgp_packet *p)
 {
 	struct cur in = cur_of(bytes);
 
-	TRY(pgp_packet_get(a, &in, p));
-	return in.left ? pgp_error(a, PGP_CORRUPT) : NULL;
+	TRY(ex_pgp_packet_get(a, &in, p));
+	return in.left ? ex_pgp_error(a, PGP_CORRUPT) : NULL;
 }
 
 static struct err *
@@ -345,7 +346,7 @@ without_crlf(struct arena *a, struct str text)
 }
 
 struct err *
-pgp_decrypt(const struct ex_ctx *ctx, const struct pgp_options *o,
+ex_pgp_decrypt(const struct ex_ctx *ctx, const struct pgp_options *o,
     const struct pgp_secret *with, struct str message, struct str *out)
 {
 	struct cur in = cur_of(message);
@@ -357,7 +358,7 @@ pgp_decrypt(const struct ex_ctx *ctx, const struct pgp_options *o,
 
 	TRY(find_session(a, with, &in, &s, &p));
 	if (in.left)
-		return pgp_error(a, PGP_CORRUPT);
+		return ex_pgp_error(a, PGP_CORRUPT);
 	TRY(get_encrypted(a, &s, &p, &packets));
 	TRY(only_packet(a, packets, &p));
 	if (p.tag == PGP_COMPRESSED)
@@ -366,9 +367,9 @@ pgp_decrypt(const struct ex_ctx *ctx, const struct pgp_options *o,
 	(void)cur_bytes(&p.body, cur_u8(&p.body) + 4u); /* name and time */
 	*out = cur_bytes(&p.body, p.body.left);
 	if (p.tag != PGP_LITERAL || !cur_ok(&p.body))
-		return pgp_error(a, PGP_CORRUPT);
+		return ex_pgp_error(a, PGP_CORRUPT);
 	if (o->text && format != 't' && format != 'u')
-		return pgp_error(a, "Not text data");
+		return ex_pgp_error(a, "Not text data");
 	if (o->text && o->converts_crlf)
 		*out = without_crlf(a, *out);
 	return NULL;

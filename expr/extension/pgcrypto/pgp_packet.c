@@ -18,7 +18,7 @@
 #define PART_BYTES (1u << PART_BITS)
 
 struct err *
-pgp_error(struct arena *a, const char *message)
+ex_pgp_error(struct arena *a, const char *message)
 {
 	return ERR(
 	    a, ERRCODE_EXTERNAL_ROUTINE_INVOCATION_EXCEPTION, "%s", message);
@@ -67,7 +67,7 @@ new_body(struct arena *a, struct cur *in)
 }
 
 struct err *
-pgp_packet_get(struct arena *a, struct cur *in, struct pgp_packet *out)
+ex_pgp_packet_get(struct arena *a, struct cur *in, struct pgp_packet *out)
 {
 	unsigned head = cur_u8(in);
 
@@ -79,11 +79,11 @@ pgp_packet_get(struct arena *a, struct cur *in, struct pgp_packet *out)
 		*out = (struct pgp_packet){(enum pgp_tag)(head >> 2 & 0xf),
 		    cur_of(cur_bytes(in, old_length(in, head & 3)))};
 	return head & IS_PACKET && cur_ok(in) ? NULL
-					      : pgp_error(a, PGP_CORRUPT);
+					      : ex_pgp_error(a, PGP_CORRUPT);
 }
 
 void
-pgp_packet_put(struct buf *b, enum pgp_tag tag, struct str body)
+ex_pgp_packet_put(struct buf *b, enum pgp_tag tag, struct str body)
 {
 	buf_u8(b, (uint8_t)(IS_PACKET | NEW_FORMAT | tag));
 	for (; body.len > PART_BYTES; body = str_skip(body, PART_BYTES)) {
@@ -103,13 +103,13 @@ pgp_packet_put(struct buf *b, enum pgp_tag tag, struct str body)
 }
 
 struct str
-pgp_number_get(struct cur *c)
+ex_pgp_number_get(struct cur *c)
 {
 	return cur_bytes(c, (cur_be16(c) + 7u) / 8);
 }
 
 void
-pgp_number_put(struct buf *b, struct str number)
+ex_pgp_number_put(struct buf *b, struct str number)
 {
 	size_t bits = 0;
 
@@ -124,7 +124,7 @@ pgp_number_put(struct buf *b, struct str number)
 }
 
 uint16_t
-pgp_checksum(struct str bytes)
+ex_pgp_checksum(struct str bytes)
 {
 	unsigned sum = 0;
 
@@ -134,7 +134,8 @@ pgp_checksum(struct str bytes)
 }
 
 struct err *
-pgp_sha1(struct arena *a, struct str prefix, struct str data, struct str *out)
+ex_pgp_sha1(
+    struct arena *a, struct str prefix, struct str data, struct str *out)
 {
 	return ex_digest(a, EVP_sha1(), prefix, data, out);
 }

@@ -23,7 +23,7 @@ static const struct hash {
 #define HASHES_END (hashes + sizeof hashes / sizeof *hashes)
 
 uint8_t
-pgp_hash_named(struct str name)
+ex_pgp_hash_named(struct str name)
 {
 	for (const struct hash *h = hashes; h < HASHES_END; h++)
 		if (str_eq(name, str_c(h->name)))
@@ -38,7 +38,7 @@ count_of(unsigned code)
 }
 
 uint8_t
-pgp_s2k_code(uint32_t bytes)
+ex_pgp_s2k_code(uint32_t bytes)
 {
 	unsigned code;
 
@@ -47,21 +47,21 @@ pgp_s2k_code(uint32_t bytes)
 }
 
 struct err *
-pgp_s2k_get(struct arena *a, struct cur *c, struct pgp_s2k *out)
+ex_pgp_s2k_get(struct arena *a, struct cur *c, struct pgp_s2k *out)
 {
 	*out = (struct pgp_s2k){.mode = cur_u8(c), .salt = STR("")};
 	out->hash = cur_u8(c);
 	if (out->mode > PGP_S2K_SALTED && out->mode != PGP_S2K_ITERATED)
-		return pgp_error(a, "Bad S2K mode");
+		return ex_pgp_error(a, "Bad S2K mode");
 	if (out->mode != PGP_S2K_SIMPLE)
 		out->salt = cur_bytes(c, PGP_SALT_BYTES);
 	if (out->mode == PGP_S2K_ITERATED)
 		out->count = cur_u8(c);
-	return cur_ok(c) ? NULL : pgp_error(a, PGP_CORRUPT);
+	return cur_ok(c) ? NULL : ex_pgp_error(a, PGP_CORRUPT);
 }
 
 void
-pgp_s2k_put(struct buf *b, const struct pgp_s2k *s)
+ex_pgp_s2k_put(struct buf *b, const struct pgp_s2k *s)
 {
 	buf_u8(b, s->mode);
 	buf_u8(b, s->hash);
@@ -95,7 +95,7 @@ hash_repeated(
 }
 
 struct err *
-pgp_s2k_derive(struct arena *a, const struct pgp_s2k *s, struct str password,
+ex_pgp_s2k_derive(struct arena *a, const struct pgp_s2k *s, struct str password,
     const struct ex_cipher *cipher, struct str *key)
 {
 	uint8_t *p = arena_alloc(a, cipher->key_bytes + EVP_MAX_MD_SIZE);
@@ -105,7 +105,7 @@ pgp_s2k_derive(struct arena *a, const struct pgp_s2k *s, struct str password,
 
 	while (h->id != s->hash)
 		if (++h == HASHES_END)
-			return pgp_error(a, "Unsupported digest algorithm");
+			return ex_pgp_error(a, "Unsupported digest algorithm");
 	if (s->mode == PGP_S2K_ITERATED)
 		total = u64_max(total, count_of(s->count));
 	/* Several copies in a row make the calls of the library few. */

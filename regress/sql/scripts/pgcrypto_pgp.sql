@@ -157,7 +157,7 @@ FROM keys, overlay(message PLACING '\x0000000000000000' FROM 4) m WHERE name = '
 -- Armor.
 SELECT n, armor(b), dearmor(armor(b)) = b AS same FROM unnest('{0,1,56,57,58}'::int[]) n, convert_to(repeat('a', n), 'UTF8') b;
 SELECT armor('x', '{Version,Comment}', '{1,"a: b"}'), armor('x', '{}', '{}') = armor('x') AS same;
-SELECT * FROM pgp_armor_headers(replace(armor('x', '{Version,Comment,""}', '{1,"a: b",""}'), E'\n', E'\r\n'));
+SELECT * FROM pgp_armor_headers(replace(armor('x', '{Version,Comment,""}', '{1,"a: b",""}'), E'\n', E'\r\n')) WITH ORDINALITY ORDER BY 3;
 SELECT count(*) FROM pgp_armor_headers(armor('x'));
 SELECT dearmor(E'before\n' || replace(armor('x', '{a}', '{b}'), E'\n', E'\r\n') || 'after');
 SELECT call, outcome(call) FROM unnest(ARRAY[

@@ -35,7 +35,7 @@ SELECT DISTINCT (SELECT count(*) FROM upto(customer)) FROM purchase ORDER BY (SE
 SELECT (SELECT count(*) FROM upto(customer)), count(*) FROM purchase GROUP BY (SELECT count(*) FROM upto(customer)) ORDER BY 1;
 CREATE SEQUENCE s;
 SELECT (SELECT nextval('s')), (SELECT nextval('s'));
-SELECT DISTINCT ON ((SELECT nextval('s') + 0 * id)) (SELECT nextval('s') + 0 * id) FROM customer;
+SELECT DISTINCT ON ((SELECT nextval('s') + 0 * id)) (SELECT nextval('s') + 0 * id) FROM customer ORDER BY 1;
 SELECT currval('s');
 SELECT (SELECT nextval('s')) > 0 FROM customer ORDER BY id + (SELECT nextval('s'));
 SELECT (SELECT nextval('s') + 0 * id) > 0 FROM customer ORDER BY id + (SELECT nextval('s') + 0 * id);

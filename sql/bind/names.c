@@ -7,6 +7,7 @@
 
 #include "expr/extension/extension.h"
 #include "expr/input.h"
+#include "sql/bind/compatibility.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/standard_domain.h"
 #include "sql/bind/stored.h"
@@ -288,10 +289,11 @@ sql_find_command_relation(struct arena *a, const struct sql_env *env,
 		local.n_path = 0;
 	e = sql_find_relation(a, &local, n, out);
 	/* Unlike a query, a command reports the schema. The qualifier may also
-	 * name a database. */
+	 * name a database. Programs of 0.5.0 may catch 42P01. */
 	if (!if_exists && n->schema && err_is(e, ERRCODE_UNDEFINED_TABLE) &&
 	    !sql_schema_id(env->catalog, env->database, str_c(n->schema)) &&
-	    !cl_find_name(env->catalog, CL_DATABASE, 0, str_c(n->schema)))
+	    !cl_find_name(env->catalog, CL_DATABASE, 0, str_c(n->schema)) &&
+	    !sql_written_for(a, env, SQL_RELEASE_11))
 		return ERR(a, ERRCODE_INVALID_SCHEMA_NAME,
 		    "schema \"%s\" does not exist", n->schema);
 	return e;

@@ -22,7 +22,7 @@
 #define MOVES_MAX  16u    /* groups at a time; the others wait for their turn */
 #define STEADY_US  10000000u /* who returned leads again after this long */
 #define CONFIRM_US 10000000u /* for the next voters to answer */
-#define OFFERS     2u        /* in vain; then it stays as it is */
+#define OFFERS     2u        /* failed leadership transfers before it stops */
 
 /* ---- one group, at its leader ---- */
 

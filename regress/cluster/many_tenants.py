@@ -282,16 +282,24 @@ def tenant_session():
 @claim
 def a_schema_finds_the_rows_of_a_scan():
     c = tenant_session()
+
+    def finds_what_a_scan_does(relation, test):
+        """One statement reads both, as background work changes relfrozenxid."""
+        both = rows(f"""select true, r::text from {relation} r where {test} union all
+            select false, r::text from {relation} r where ({test})::text = 'true'""", c)
+        found = sorted(row for searched, row in both if searched)
+        equal(found, sorted(row for searched, row in both if not searched), test)
+        return found
+
     c.execute("create temp table users (id serial primary key)")
     for relation, columns in SCHEMA_COLUMNS.items():
         for column in columns.split():
-            select = f"select {column}, r::text from {relation} r"
-            everything = rows(select, c)
-            values = sorted({value for value, _ in everything})
+            values = [value for value, in rows(f"select {column} from {relation}", c)]
             check(values, relation, "is empty")
-            for value in values[:5] + values[-3:]:
-                equal(sorted(rows(f"{select} where {column} = '{value}'", c)),
-                      sorted(row for row in everything if row[0] == value), relation)
+            distinct = sorted(set(values))
+            for value in distinct[:5] + distinct[-3:]:
+                equal(len(finds_what_a_scan_does(relation, f"{column} = '{value}'")),
+                      values.count(value), relation)
     for relation, test in (("pg_class", "pg_table_is_visible(oid)"),
                            ("pg_class",
                             "pg_table_is_visible(oid) and relname = 'posts'"),
@@ -302,9 +310,7 @@ def a_schema_finds_the_rows_of_a_scan():
                            ("pg_type", "typelem in ('pg_roles'::regtype, "
                             "'information_schema.cardinal_number'::regtype)"),
                            ("pg_range", "rngtypid in (23, 3904)")):
-        select = f"select r::text from {relation} r where "
-        equal(sorted(rows(select + test, c)),
-              sorted(rows(f"{select} ({test})::text = 'true'", c)), test)
+        finds_what_a_scan_does(relation, test)
 
 
 @claim

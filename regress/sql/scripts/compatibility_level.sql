@@ -112,3 +112,13 @@ select count(*) from ring where id > 0 or id = any (array(
     with recursive r (i) as (select 1 union all select up from ring, r where id = i) table r));
 reset skaidb.compatibility_level;
 reset statement_timeout;
+-- a command in a missing schema
+set skaidb.compatibility_level = 'current';
+truncate nowhere.t;
+comment on table nowhere.t is 'a';
+alter table nowhere.t rename to u;
+set skaidb.compatibility_level = 11;
+truncate nowhere.t;
+comment on table nowhere.t is 'a';
+alter table nowhere.t rename to u;
+reset skaidb.compatibility_level;

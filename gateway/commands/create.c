@@ -83,7 +83,7 @@ gw_move_to_schema(
 	if (cl_id_is_temp(o->id) || cl_id_is_temp(schema))
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "cannot move objects into or out of temporary schemas");
-	return gw_ddl_set_schema(&p->stmt, p->arena, o, schema);
+	return gw_ddl_set_schema(&p->stmt, p->arena, &p->env, o, schema);
 }
 
 struct err *

@@ -156,7 +156,7 @@ set_schema(struct gw_portal *p, const struct sql_alter_object *ao,
 	TRY(gw_creation_schema(p,
 	    &(struct sql_name){.schema = ao->to, .name = ao->name.name}, false,
 	    &to));
-	return gw_ddl_set_schema(&p->stmt, p->arena, t->object, to);
+	return gw_ddl_set_schema(&p->stmt, p->arena, &p->env, t->object, to);
 }
 
 /* ---- OWNER TO ---- */

@@ -24,7 +24,7 @@ struct edit {
 	    struct gw_change *ch, struct cl_object *o, const struct edit *e);
 	struct str text;           /* a name or a comment */
 	uint32_t id;               /* a schema or a role */
-	const struct sql_env *env; /* to rename a table */
+	const struct sql_env *env; /* to rename a table, or to move an object */
 };
 
 static struct err *
@@ -50,7 +50,7 @@ decide(struct gw_change *ch, void *arg)
 	TRY(e->apply(ch, &o, e));
 	if (cl_object_parent_id(&o) != cl_object_parent_id(old) ||
 	    !str_eq(cl_object_label(&o), cl_object_label(old)))
-		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
+		TRY(sql_member_name_free(ch->arena, e->env, ch->catalog, &o));
 	if (!ch->nothing)
 		cl_ddl_replace(ch->ddl, &o);
 	return NULL;
@@ -175,7 +175,7 @@ struct err *
 gw_ddl_rename(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
     struct str name)
 {
-	ASSERT(o->kind != CL_TABLE);
+	ASSERT(o->kind != CL_TABLE && o->kind != CL_ROUTINE);
 	return gw_ddl_rename_relation(s, a, NULL, o, name);
 }
 
@@ -336,7 +336,7 @@ move_member(struct gw_change *ch, const struct cl_extension *x,
 		    "Its %s \"%.*s\" is in another schema.", cl_object_noun(&o),
 		    STR_FMT(cl_object_label(&o)));
 	TRY(apply_schema(ch, &o, e));
-	TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
+	TRY(sql_member_name_free(ch->arena, e->env, ch->catalog, &o));
 	cl_ddl_replace(ch->ddl, &o);
 	return NULL;
 }
@@ -358,16 +358,18 @@ move_extension(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 		TRY(move_member(ch, x, member, e));
 	x->schema = e->id;
 	cl_ddl_require(ch->ddl, CL_SCHEMA, e->id);
-	return sql_extension_fits(ch->arena, ch->catalog, x->name, e->id);
+	return sql_extension_fits(
+	    ch->arena, e->env, ch->catalog, x->name, e->id);
 }
 
 struct err *
-gw_ddl_set_schema(struct gw_stmt *s, struct arena *a, const struct cl_object *o,
-    uint32_t schema)
+gw_ddl_set_schema(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
+    const struct cl_object *o, uint32_t schema)
 {
 	struct edit e = {.target.object = o,
 	    .apply = o->kind == CL_EXTENSION ? move_extension : apply_schema,
-	    .id = schema};
+	    .id = schema,
+	    .env = env};
 
 	return gw_change_run(s, a, decide, &e);
 }

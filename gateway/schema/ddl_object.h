@@ -41,7 +41,7 @@ struct err *gw_check_same_names(struct gw_change *ch, const struct cl_table *t);
 /* Moves a table with its indexes and sequences, or a view, sequence or type.
  * 42P07 or 42710 if a name is taken in the schema. */
 struct err *gw_ddl_set_schema(struct gw_stmt *s, struct arena *a,
-    const struct cl_object *o, uint32_t schema);
+    const struct sql_env *env, const struct cl_object *o, uint32_t schema);
 /* A table takes its sequences along. */
 struct err *gw_ddl_set_owner(struct gw_stmt *s, struct arena *a,
     const struct cl_object *o, uint32_t role);

@@ -298,7 +298,8 @@ decide_create(struct gw_change *ch, void *arg)
 	}
 	o.u.op = d->op;
 	if (!sql_prefers_user_objects(&d->p->env))
-		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
+		TRY(sql_member_name_free(
+		    ch->arena, &d->p->env, ch->catalog, &o));
 	TRY(store(ch, &o));
 	for (enum link link = COMMUTATOR; link < LINKS; link++)
 		if (d->links[link])

@@ -12,6 +12,7 @@ struct gw_extension_request {
 	const char *schema, *version; /* NULL: not given */
 	bool if_not_exists, cascade;
 	const struct gw_extension_request *required_by; /* or NULL */
+	const struct sql_env *env; /* of the statement that creates it */
 	struct cl_extension def;
 	bool created;
 	bool cascaded; /* its built-in prerequisite was installed with it */

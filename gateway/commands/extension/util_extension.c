@@ -140,14 +140,14 @@ gw_extension_check_new(struct gw_change *ch, struct gw_extension_request *r)
 /* ---- built-in extensions ---- */
 
 static struct err *
-add_extension(struct gw_change *ch, const struct ex_extension *x,
-    struct cl_extension def, uint32_t *id)
+add_extension(struct gw_change *ch, const struct sql_env *env,
+    const struct ex_extension *x, struct cl_extension def, uint32_t *id)
 {
 	struct cl_object o = {.kind = CL_EXTENSION, .u.extension = def};
 
 	TRY(cl_ddl_need(ch->ddl, x->level ? x->level : CL_LEVEL_9));
 	TRY(sql_extension_fits(
-	    ch->arena, ch->catalog, str_c(x->name), def.schema));
+	    ch->arena, env, ch->catalog, str_c(x->name), def.schema));
 	if (!cl_has_level(ch->catalog, CL_FEATURE_OBJECT_DETAILS))
 		o.u.extension.owner = 0;
 	o.u.extension.name = str_c(x->name);
@@ -180,11 +180,11 @@ decide_create(struct gw_change *ch, void *arg)
 		if (needed)
 			def.prerequisite = needed->id;
 		else
-			TRY(add_extension(ch,
+			TRY(add_extension(ch, r->env,
 			    ex_extension_named(str_c(x->prerequisite)), r->def,
 			    &def.prerequisite));
 	}
-	return add_extension(ch, x, def, &r->def.id);
+	return add_extension(ch, r->env, x, def, &r->def.id);
 }
 
 static struct err *
@@ -203,6 +203,7 @@ install_built_in(struct gw_portal *p, struct gw_extension_request *r,
 		    "Must have CREATE privilege on current database to create "
 		    "this extension.");
 	TRY(gw_extension_define(p, r, r->schema));
+	r->env = &p->env;
 	TRY(gw_change_run(&p->stmt, a, decide_create, r));
 	if (r->created && r->cascaded)
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,

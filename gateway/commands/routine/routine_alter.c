@@ -96,7 +96,8 @@ decide_alter(struct gw_change *ch, void *arg)
 			f->name = str_c(x->tree->to);
 		cl_routine_sign(ch->own, f);
 		TRY(check_name_free(ch, f));
-		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
+		TRY(sql_member_name_free(
+		    ch->arena, &x->p->env, ch->catalog, &o));
 	}
 	cl_ddl_replace(ch->ddl, &o);
 	return NULL;

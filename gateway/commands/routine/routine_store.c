@@ -161,7 +161,7 @@ decide_store(struct gw_change *ch, void *arg)
 		f->owner = old->u.routine.owner;
 		f->acl = old->u.routine.acl;
 	} else if (!sql_prefers_user_objects(&env)) {
-		TRY(sql_member_name_free(ch->arena, ch->catalog, &o));
+		TRY(sql_member_name_free(ch->arena, &env, ch->catalog, &o));
 	}
 	fix_level(x->p, old, f);
 	if (f->standard_body && has_own_collations(x->p, old))

@@ -5,6 +5,7 @@
 #include "base/metrics.h"
 #include "regress/lib/cu.h"
 #include "storage/engine/kv.h"
+#include "storage/index/fill.h"
 #include "storage/placement/adopt.h"
 #include "storage/placement/handover.h"
 #include "storage/placement/past_drops.h"
@@ -894,8 +895,15 @@ check_during_transfer(void)
 {
 	struct st_group *g = st_group_find(nr.node, CL_PLACEMENT_CATALOG, 0);
 
-	begin_transfer();
-	st_group_hold(g);
+	/* The transfer may end before the hold stops the catalog. */
+	for (int tries = 0;; tries++) {
+		MUST(tries < 10);
+		begin_transfer();
+		st_group_hold(g);
+		if (st_fill_is_in_transit(nr.node, owner(), x.table->id))
+			break;
+		st_group_release(g);
+	}
 	/* A single check may have to wait only because a replica lags. */
 	for (int i = 0; i < 3 && cl_transfer_in_progress(placement()); i++)
 		CHECK(check_indexes() < 0);

@@ -76,16 +76,31 @@ def await_row(sql):
     wait_for(lambda: rows(c, sql), 30, sql)
 
 
+BACKFILL_STALLS = """select rows_done = 19999 from skaidb.jobs
+    where relid = 't'::regclass and rows_done >= 19999
+    union all select false from pg_index
+    where indexrelid = to_regclass('u') and indisvalid"""
+
+
 def stalled_build(a, ddl):
     """Starts a unique index u on t, and returns the statement and a block whose
     row lock keeps the backfill from ending."""
     run(a, "insert into t select g, g from generate_series(3, 20000) g")
-    gate, holder = user("begin", "update t set n = n where id = 1"), user("begin")
-    build = blocked(a, ddl, gate)
-    lock = blocked(holder, "update t set n = n where id = 20000", a)
-    run(gate, "commit")
-    equal(lock.end(), None)
-    return build, holder
+    watcher = user()
+    # The backfill starts when the lock's wait ends, so it may reach the row first.
+    for _ in range(10):
+        gate, holder = user("begin", "update t set n = n where id = 1"), user("begin")
+        build = blocked(a, ddl, gate)
+        lock = blocked(holder, "update t set n = n where id = 20000", a)
+        run(gate, "commit")
+        equal(lock.end(), None)
+        seen = wait_for(lambda: rows(watcher, BACKFILL_STALLS), 60, "it ends or stalls")
+        if seen[0][0]:
+            return build, holder
+        run(holder, "commit")
+        equal(build.end(), None)
+        run(a, "alter table t drop constraint if exists u", "drop index if exists u")
+    check(False, "the backfill always came first")
 
 
 # ---- schema changes ----

@@ -46,6 +46,13 @@ cl_xid_of_stamp(cl_stamp s)
 	return (s << 4) + (s >> 28);
 }
 
+/* The inverse, to within one stamp. */
+static inline cl_stamp
+cl_stamp_near_xid(uint64_t xid)
+{
+	return (xid - (xid >> 32)) >> 4;
+}
+
 uint64_t cl_row_xmin(struct str row);
 /* The length of the row without its stored xmin. */
 size_t cl_row_data_bytes(struct str row);

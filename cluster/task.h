@@ -34,7 +34,9 @@ enum cl_task_kind {
 	CL_TASK_REWRITE = 3,
 	CL_TASK_BACKUP = 4,
 	CL_TASK_RESTORE = 5,
-	CL_TASK_VALIDATION = 6
+	CL_TASK_VALIDATION = 6,
+	CL_TASK_SCHEDULED =
+	    7 /* a run of pg_cron; it is not kept when it ends */
 };
 
 #endif

@@ -19,6 +19,7 @@
 #include "gateway/builtin.h"
 #include "gateway/commands/cluster/adopter.h"
 #include "gateway/commands/cluster/retentions.h"
+#include "gateway/cron/launcher.h"
 #include "gateway/replication/keeper.h"
 #include "gateway/sequence/forecast.h"
 #include "gateway/server_http.h"
@@ -517,6 +518,7 @@ seat_start(struct gw_server *s, uint32_t i)
 	if (!i) {
 		gw_upgrader_start(seat->worker);
 		gw_adopter_start(seat->worker);
+		gw_cron_start(seat->worker);
 	}
 	world_real_thread(name, seat_thread, seat, &seat->thread);
 }

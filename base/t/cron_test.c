@@ -24,6 +24,8 @@ the_next_time_follows_the_rules_of_cron(void)
 	    {"0 0 */2 * 5", "2027-01-01 00:00:00", "2027-01-15 00:00:00"},
 	    {"0 0 31 * *", "2027-01-31 00:00:00", "2027-03-31 00:00:00"},
 	    {"0 0 29 feb *", "2096-03-01 00:00:00", "2104-02-29 00:00:00"},
+	    {"0 0 $ * *", "2028-02-01 00:00:00", "2028-02-29 00:00:00"},
+	    {"0 0 1,$ * *", "2027-12-31 00:00:00", "2028-01-01 00:00:00"},
 	    {"@weekly", "2027-01-01 00:00:00", "2027-01-03 00:00:00"},
 	    {"@every 6h", "2027-01-01 06:00:00", "2027-01-01 12:00:00"},
 	    {"@every 10s", "2027-01-01 06:00:03", "2027-01-01 06:00:10"},
@@ -67,7 +69,36 @@ a_malformed_schedule_is_refused(void)
 	arena_free(a);
 }
 
+static void
+a_job_has_the_notation_of_pg_cron(void)
+{
+	/* The seconds from 1970 to the first time, or the SQLSTATE. */
+	static const char *const cases[][2] = {{"1 second", "1"},
+	    {" 59 SECONDS ", "59"}, {"5seconds", "5"}, {"0 seconds", "22023"},
+	    {"60 seconds", "22023"}, {"5 seconds ago", "22023"},
+	    {"seconds", "22023"}, {"2 * * * * ?", "120"}, {"* * * *", "22023"},
+	    {"*/100 * * * *", "3600"}, {"*/0 * * * *", "22023"},
+	    {"@midnight x", "86400"}, {"@every 5s", "22023"},
+	    {"@reboot", "0A000"}, {"0 0 30 2 *", "never"},
+	    {"0 5-1 * * *", "never"}, {"0 $ * * *", "22023"}, {"", "22023"}};
+	struct arena *a = arena_new(NULL, "test");
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct cron c;
+		const struct err *e = cron_parse_job(a, cases[i][0], &c);
+		const uint64_t us = e ? 0 : cron_next(&c, 0);
+
+		CHECK_STR(e ? e->sqlstate
+			  : us == UINT64_MAX
+			      ? "never"
+			      : arena_printf(a, "%u", (unsigned)(us / 1000000)),
+		    cases[i][1]);
+	}
+	arena_free(a);
+}
+
 CU_MAIN("cron",
+    {"a_job_has_the_notation_of_pg_cron", a_job_has_the_notation_of_pg_cron},
     {"the_next_time_follows_the_rules_of_cron",
 	the_next_time_follows_the_rules_of_cron},
     {"a_malformed_schedule_is_refused", a_malformed_schedule_is_refused})

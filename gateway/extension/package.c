@@ -12,6 +12,7 @@
 #include "base/order.h"
 #include "expr/extension/extension.h"
 #include "gateway/extension/script_text.h"
+#include "gateway/ui/ui.h"
 #include "gateway/worker/stmt.h"
 #include "gateway/worker/worker.h"
 
@@ -19,6 +20,10 @@
 #define PATH_BYTES_MAX    (256u << 20) /* of the scripts of one statement */
 #define ENTRIES_MAX       100000u      /* of a directory */
 #define NAME_BYTES_MAX    63u
+/* The files that are compiled in appear in a directory that no extension_path
+ * can name. */
+#define BUNDLED        ",bundled"
+#define BUNDLED_SOURCE "gateway/extension/bundled"
 
 /* Work for another thread, which may outlast the statement. So the job and all
  * that it uses are in `arena`. */
@@ -131,10 +136,17 @@ is_absent(int error)
 static struct err *
 read_file(struct arena *a, const char *path, size_t max, struct str *out)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	struct err *e;
+	int fd;
 
 	*out = STR_NONE;
+	if (str_has_prefix(str_c(path), STR(BUNDLED))) {
+		(void)gw_embedded(arena_printf(a, BUNDLED_SOURCE "%s",
+				      path + strlen(BUNDLED)),
+		    out);
+		return NULL;
+	}
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0)
 		return is_absent(errno) ? NULL
 					: unreadable(a, path, strerror(errno));
@@ -148,6 +160,25 @@ struct listing {
 	uint32_t n, cap;
 };
 
+static void
+add_name(struct arena *a, struct listing *l, const char *name)
+{
+	l->names = arena_more(a, l->names, l->n, &l->cap, sizeof *l->names);
+	l->names[l->n++] = arena_str(a, str_c(name));
+}
+
+static const struct listing *
+list_bundled(struct arena *a)
+{
+	struct listing *l = NEW(a, struct listing);
+	const char *name;
+
+	for (size_t at = 0; (name = gw_embedded_next(BUNDLED_SOURCE "/", &at));)
+		add_name(a, l, name);
+	qsort(l->names, l->n, sizeof *l->names, order_str);
+	return l;
+}
+
 /* A missing directory is empty. */
 static struct err *
 list_directory(struct job *j, const char *path, const struct listing **out)
@@ -156,7 +187,7 @@ list_directory(struct job *j, const char *path, const struct listing **out)
 	const struct dirent *entry;
 	DIR *d;
 
-	if ((*out = l))
+	if ((*out = strcmp(path, BUNDLED) == 0 ? list_bundled(j->arena) : l))
 		return NULL;
 	*out = l = NEW(j->arena, struct listing);
 	d = opendir(path);
@@ -164,11 +195,8 @@ list_directory(struct job *j, const char *path, const struct listing **out)
 		return is_absent(errno)
 			   ? NULL
 			   : unreadable(j->arena, path, strerror(errno));
-	while (l->n <= ENTRIES_MAX && (entry = readdir(d))) {
-		l->names = arena_more(
-		    j->arena, l->names, l->n, &l->cap, sizeof *l->names);
-		l->names[l->n++] = arena_str(j->arena, str_c(entry->d_name));
-	}
+	while (l->n <= ENTRIES_MAX && (entry = readdir(d)))
+		add_name(j->arena, l, entry->d_name);
 	(void)closedir(d);
 	if (l->n > ENTRIES_MAX)
 		return unreadable(j->arena, path, "it has too many files");
@@ -230,17 +258,31 @@ not_available(struct arena *a, const char *name)
 	    "extension \"%s\" is not available", name);
 }
 
+/* Returns the next directory of *rest, then that of the bundled extensions, and
+ * then an empty text. */
+static struct str
+next_directory(struct str *rest, bool *at_end)
+{
+	struct str home = str_next_item(rest);
+
+	if (home.len || *at_end)
+		return home;
+	*at_end = true;
+	return STR(BUNDLED);
+}
+
 /* The first directory with a control file wins. No file replaces a built-in
- * extension. */
+ * extension, and none that names a library replaces a bundled one. */
 static struct err *
 open_package(struct job *j, const char *name, struct gw_package **out)
 {
 	struct str rest = j->directories, home, text;
 	struct arena *a = j->arena;
+	bool at_end = false;
 
 	TRY(gw_check_extension_name(a, str_c(name)));
 	while (!ex_extension_named(str_c(name)) &&
-	       (home = str_next_item(&rest)).len) {
+	       (home = next_directory(&rest, &at_end)).len) {
 		const char *file =
 		    arena_printf(a, "%.*s/%s.control", STR_FMT(home), name);
 		struct gw_package *p;
@@ -251,6 +293,11 @@ open_package(struct job *j, const char *name, struct gw_package **out)
 		*out = p = NEW(a, struct gw_package);
 		p->name = arena_strdup(a, name);
 		TRY(gw_control_parse(a, file, text, NULL, &p->control));
+		if (p->control.module_pathname &&
+		    gw_embedded(
+			arena_printf(a, BUNDLED_SOURCE "/%s.control", name),
+			&text))
+			continue;
 		p->directory = script_directory(a, home, p->control.directory);
 		return read_versions(j, p);
 	}
@@ -419,8 +466,9 @@ offers_job(struct job *j)
 	struct str rest = j->directories, home;
 	struct map *seen = map_new(j->arena);
 	const struct listing *l;
+	bool at_end = false;
 
-	while ((home = str_next_item(&rest)).len) {
+	while ((home = next_directory(&rest, &at_end)).len) {
 		if (list_directory(j, arena_cstr(j->arena, home), &l))
 			continue;
 		for (uint32_t i = 0; i < l->n; i++) {

@@ -28,7 +28,7 @@ gw_client_new(struct gw_worker *w, struct arena *a)
 static const char *
 peer_of(const struct gw_client *l)
 {
-	return l->local ? "the subscription's own session" : "the publisher";
+	return l->local ? "the local session" : "the publisher";
 }
 
 static uint64_t
@@ -144,6 +144,7 @@ gw_client_read(
 	} while (*type == 'N');
 	if (*type != 'E')
 		return NULL;
+	l->refused = true;
 	e = wire_error_read(a, *body);
 	e->severity = ERR_ERROR;
 	e->position = 0;

@@ -1,4 +1,4 @@
-/* A client connection of a subscription: to its publisher, or in memory to a
+/* A client connection: to the publisher of a subscription, or in memory to a
  * session of this worker. All calls are made in one fiber. */
 #ifndef GATEWAY_REPLICATION_CLIENT_H
 #define GATEWAY_REPLICATION_CLIENT_H
@@ -16,6 +16,7 @@ struct gw_client {
 	struct err *(*waiting)(void *arg, struct arena *a);
 	void *arg;
 	uint64_t silence_max_us; /* of the server during a wait */
+	bool refused;            /* out: an ErrorResponse has been read */
 
 	/* The rest belongs to client.c and client_login.c. */
 	struct stream *stream;
@@ -43,6 +44,12 @@ struct err *gw_client_open_upgrade(
 /* Opens the session that continues a stored task. */
 struct err *gw_client_open_task(struct gw_client *l, struct arena *a,
     struct str user, struct str database, uint32_t task, uint32_t term);
+/* Open a session of the launcher of pg_cron, and that of one of its jobs. */
+struct gw_term;
+struct err *gw_client_open_launcher(struct gw_client *l, struct arena *a,
+    struct str user, struct str database, const struct gw_term *term);
+struct err *gw_client_open_job(struct gw_client *l, struct arena *a,
+    struct str user, struct str database, const struct gw_term *term);
 /* Waits a moment for the server to end its session. `l` may be NULL. */
 void gw_client_close(struct gw_client *l);
 

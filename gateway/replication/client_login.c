@@ -215,6 +215,29 @@ gw_client_open_task(struct gw_client *l, struct arena *a, struct str user,
 	return log_in_locally(&x, database, "job");
 }
 
+struct err *
+gw_client_open_launcher(struct gw_client *l, struct arena *a, struct str user,
+    struct str database, const struct gw_term *term)
+{
+	struct login x = {.client = l, .arena = a, .user = user};
+
+	gw_session_serve_cron(l->worker, connect_locally(l), term, true);
+	return log_in_locally(&x, database, "pg_cron scheduler");
+}
+
+struct err *
+gw_client_open_job(struct gw_client *l, struct arena *a, struct str user,
+    struct str database, const struct gw_term *term)
+{
+	const char *const settings[] = {
+	    "client_encoding", "UTF8", "application_name", "pg_cron", NULL};
+	struct login x = {.client = l, .arena = a, .user = user};
+	bool unused;
+
+	gw_session_serve_cron(l->worker, connect_locally(l), term, false);
+	return log_in(&x, database, settings, &unused);
+}
+
 /* ---- to a publisher ---- */
 
 static struct err *

@@ -55,7 +55,7 @@ gw_owner_check(struct gw_owner *o, struct arena *a)
 	if (!gw_objects_lost(o->ops.objects))
 		return NULL;
 	return ERR(a, ERRCODE_CONNECTION_FAILURE,
-	    "the catalog leader did not renew the replication lock in time");
+	    "the catalog leader did not renew the lock in time");
 }
 
 void

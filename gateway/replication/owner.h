@@ -1,7 +1,8 @@
-/* The lock that makes one process the user of a slot, or the worker of a
- * subscription. It is an advisory lock in database template0, where no client
- * can take one, so it ends with its lease if the gateway dies. It only avoids
- * wasted work: positions stay correct if two owners overlap. */
+/* The lock that makes one process the user of a slot, the worker of a
+ * subscription, or the launcher of pg_cron. It is an advisory lock in database
+ * template0, where no client can take one, so it ends with its lease if the
+ * gateway dies. It only avoids wasted work: positions stay correct if two
+ * owners overlap. */
 #ifndef GATEWAY_REPLICATION_OWNER_H
 #define GATEWAY_REPLICATION_OWNER_H
 

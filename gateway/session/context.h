@@ -92,6 +92,10 @@ const char *gw_session_show(
 /* As SET; a NULL value is the default. */
 struct err *gw_session_set(struct gw_session *s, struct arena *a,
     const char *name, const char *value, bool local);
+/* Returns `e`, the result of setting a parameter. For a program of 0.5.0, which
+ * could set that parameter freely, it gives a warning and returns NULL. */
+struct err *gw_session_excuse(
+    struct gw_session *s, struct arena *a, const char *name, struct err *e);
 /* Is the parameter a property of the present transaction? */
 bool gw_txn_is_property(const char *name);
 /* Drops the values of a sequence that the session has drawn ahead. */

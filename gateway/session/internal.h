@@ -13,6 +13,11 @@ void gw_session_serve_upgrade(struct gw_worker *w, struct stream *s);
  */
 void gw_session_serve_task(
     struct gw_worker *w, struct stream *s, uint32_t task, uint32_t term);
+/* Serves a scheduled job, whose session is an ordinary one that needs no
+ * authentication, or else a session of the launcher. */
+struct gw_term;
+void gw_session_serve_cron(struct gw_worker *w, struct stream *s,
+    const struct gw_term *term, bool launches);
 bool gw_session_upgrades(const struct gw_session *s);
 
 /* Whether the session is that of a subscription without run_as_owner. */

@@ -5,6 +5,7 @@
 
 #include "gateway/auth/auth.h"
 #include "gateway/session/session_int.h"
+#include "gateway/txn/term.h"
 
 /* What a client may send before it has logged in. */
 #define GW_HANDSHAKE_BYTES (64u * 1024)
@@ -12,6 +13,8 @@
 struct gw_login {
 	struct gw_auth *auth;
 	bool http;            /* a request of the admin API */
+	bool local;           /* in memory, and without authentication */
+	bool launches;        /* it belongs to the launcher of pg_cron */
 	bool applies;         /* the local session of an apply worker */
 	bool upgrades;        /* that of the upgrader; `applies` is set too */
 	bool replicates;      /* it accepts replication commands */
@@ -20,6 +23,7 @@ struct gw_login {
 	bool internal;        /* see GW_INTERNAL_SESSION */
 	bool as_table_owners; /* it applies changes without run_as_owner */
 	struct str user;
+	struct gw_term term; /* of a scheduled job or its launcher */
 
 	/* Only during the handshake. */
 	struct gw_handshake handshake;
@@ -40,6 +44,14 @@ struct gw_login {
 	bool log_class_rose;
 	bool fatal_logged; /* failure_log.c has the error that ends it */
 };
+
+/* The admin API must be able to end a drain, and the launcher to record the
+ * end of a job. */
+static inline bool
+gw_login_outlasts_drain(const struct gw_login *l)
+{
+	return l->http || l->launches;
+}
 
 /* ---- session_auth.c ---- */
 /* Prepares s->login; `http` is NULL for a SQL client. */

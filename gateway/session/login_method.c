@@ -425,10 +425,13 @@ gw_login_authenticate(struct gw_session *s)
 {
 	struct gw_login *l = s->login;
 	const struct gw_rules *rules = gw_auth_rules(l->auth, l->arena);
+	const bool is_job = l->local && !l->applies && !l->launches;
 	const struct cl_role *role;
 
 	l->rule.method = GW_HBA_TRUST;
-	if (!l->applies) {
+	if (is_job)
+		TRY(gw_cached_roles_check_login(s, l->arena, false));
+	if (!l->local) {
 		TRY(find_rule(s, l->arena, rules, s->database_name, &l->rule));
 		l->rule.map = arena_str(s->arena, l->rule.map);
 		TRY(gw_cached_roles_check_login(
@@ -441,7 +444,7 @@ gw_login_authenticate(struct gw_session *s)
 	if (!role)
 		return REFUSED(
 		    l->arena, "role \"%.*s\" does not exist", STR_FMT(l->user));
-	if (!role->login && !l->applies)
+	if (!role->login && (is_job || !l->local))
 		return REFUSED(l->arena,
 		    "role \"%.*s\" is not permitted to log in",
 		    STR_FMT(l->user));

@@ -125,7 +125,7 @@ takes_role(
 	    cl_catalog_role(c, gw_identity_login_role(s));
 	const struct cl_object *o = cl_find_name(c, CL_ROLE, 0, name);
 
-	if (s->login->applies)
+	if (s->login->applies || s->login->launches)
 		return false;
 	if (!s->login->internal || key.role)
 		return true;

@@ -46,6 +46,7 @@ gw_activation_begin(
 
 	act->outer = outer;
 	act->stmt = s->stmt;
+	act->caller = s->role;
 	if (outer && !act->owner)
 		act->locale_of = outer->locale_of;
 	act->depth = outer ? outer->depth + 1 : 1;

@@ -17,6 +17,7 @@ struct gw_activation {
 	bool validates;     /* its writes ignore validate_writes = off */
 
 	struct gw_activation *outer;
+	uint32_t caller;      /* the current role at its start */
 	struct gw_stmt *stmt; /* the one that ran at its start */
 	/* The statement whose snapshot it reads; NULL: new ones. */
 	struct gw_portal *reads_as;

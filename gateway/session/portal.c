@@ -15,6 +15,7 @@
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/layout.h"
+#include "gateway/session/login.h"
 #include "gateway/session/misprediction.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/restart.h"
@@ -572,8 +573,10 @@ open_once(struct gw_session *s, struct gw_portal *p)
 		TRY(gw_admit_statement(p));
 	if (p->env.no_predictions)
 		pr = sql_without_predictions(p->arena, pr);
-	/* Their routines may run after the statement's last write. */
-	if (pr->triggers_run_sql || (pr->calls_routines && pr->indivisible))
+	/* Their routines may run after the statement's last write. Only a
+	 * block's commit can require a term. */
+	if (pr->triggers_run_sql || (pr->calls_routines && pr->indivisible) ||
+	    (pr->writes && !pr->utility && s->login && s->login->term.use))
 		TRY(gw_nested_block(s, p->arena));
 	if (!pr->utility && pr->plan->nested.system_columns &&
 	    gw_txn_xid_is_due(s))

@@ -276,7 +276,7 @@ next_unless_drained(struct gw_session *s, bool idle, uint8_t *type,
 {
 	enum gw_read r = GW_READ_STOP;
 
-	if (!idle || s->login->http)
+	if (!idle || gw_login_outlasts_drain(s->login))
 		return next_message(s, type, body, e);
 	if (!s->w->draining) {
 		gw_cancel_idle(s->cancel, true);
@@ -386,8 +386,9 @@ struct start {
 	struct stream *stream;
 	struct arena *arena;
 	const struct gw_http_client *http; /* NULL for a SQL client */
-	bool applies, as_table_owners, upgrades;
+	bool applies, as_table_owners, upgrades, launches;
 	uint32_t task, term;
+	struct gw_term cron;
 };
 
 static void
@@ -398,6 +399,9 @@ session_fiber(void *arg)
 	bool idle = true;
 
 	gw_login_new(s, st->http);
+	s->login->local = st->applies || st->cron.use != GW_TERM_NONE;
+	s->login->launches = st->launches;
+	s->login->term = st->cron;
 	s->login->applies = st->applies;
 	s->login->as_table_owners = st->as_table_owners;
 	s->login->upgrades = st->upgrades;
@@ -461,6 +465,14 @@ gw_session_serve_task(
 	serve(w, stream,
 	    (struct start){
 		.applies = true, .upgrades = true, .task = task, .term = term});
+}
+
+void
+gw_session_serve_cron(struct gw_worker *w, struct stream *stream,
+    const struct gw_term *term, bool launches)
+{
+	ASSERT(term->use != GW_TERM_NONE);
+	serve(w, stream, (struct start){.launches = launches, .cron = *term});
 }
 
 struct err *

@@ -126,7 +126,7 @@ over_tcp(const struct gw_session *s)
 {
 	struct cidr address;
 
-	return !s->login->http && !s->login->applies &&
+	return !s->login->http && !s->login->local &&
 	       cidr_of_endpoint(stream_peer(s->stream), &address);
 }
 
@@ -137,7 +137,7 @@ read_proxy_header(struct gw_session *s)
 	const struct gw_proxies *proxies = s->w->conf->proxies;
 	struct err *e = NULL;
 
-	if (l->http || l->applies)
+	if (l->http || l->local)
 		return NULL;
 	if (proxies)
 		l->bytes_left -= PROXY_BYTES;
@@ -283,8 +283,7 @@ authenticate(struct gw_session *s, const struct wire_startup *p)
 		    ERR(l->arena, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
 			"this server requires SSL encryption (TLS)"),
 		    "Connect with sslmode=require or sslmode=verify-full.");
-	/* The admin API must be able to end the draining. */
-	if (s->w->draining && !l->http)
+	if (s->w->draining && !gw_login_outlasts_drain(l))
 		return interrupted(s, STREAM_CANCEL);
 	e = gw_worker_admit(
 	    s->w, l->arena, within_deadline(s, CATALOG_WAIT_US));
@@ -329,11 +328,13 @@ check_replication(struct gw_session *s, struct str value)
 static struct err *
 apply_setting(struct gw_session *s, const struct wire_param_pair *p)
 {
+	const char *name = arena_cstr(s->arena, p->name);
+
 	if (str_eq(p->name, STR("replication")))
 		return check_replication(s, p->value);
-	return gw_setting_set(s->settings, s->arena,
-	    arena_cstr(s->arena, p->name), arena_cstr(s->arena, p->value),
-	    GW_SET_DEFAULT);
+	return gw_session_excuse(s, s->arena, name,
+	    gw_setting_set(s->settings, s->arena, name,
+		arena_cstr(s->arena, p->value), GW_SET_DEFAULT));
 }
 
 static struct err *

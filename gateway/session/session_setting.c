@@ -7,6 +7,7 @@
 #include "gateway/session/text_objects.h"
 #include "gateway/settings/program_options.h"
 #include "gateway/settings/settings_checks.h"
+#include "gateway/settings/settings_info.h"
 #include "sql/bind/compatibility.h"
 
 const char *
@@ -56,6 +57,21 @@ checks_reset(const struct gw_session *s)
 }
 
 struct err *
+gw_session_excuse(
+    struct gw_session *s, struct arena *a, const char *name, struct err *e)
+{
+	const uint32_t level = gw_settings_derived(s->settings)->compat_level;
+
+	if (!e || !gw_setting_was_custom(name) ||
+	    ((!level || level > SQL_RELEASE_11) &&
+		gw_level(s->w) > SQL_RELEASE_11))
+		return e;
+	gw_session_warn(
+	    s, a, e->sqlstate, "%s; the value has no effect", e->message);
+	return NULL;
+}
+
+struct err *
 gw_session_set(struct gw_session *s, struct arena *a, const char *name,
     const char *value, bool local)
 {
@@ -73,8 +89,9 @@ gw_session_set(struct gw_session *s, struct arena *a, const char *name,
 		warn_if_invalid(s, a, name, value);
 	if (value && str_ieq(str_c(name), STR("default_text_search_config")))
 		TRY(gw_qualify_search_config(s, a, &value));
-	return gw_setting_set(
-	    s->settings, a, name, value, local ? GW_SET_LOCAL : GW_SET_SESSION);
+	return gw_session_excuse(s, a, name,
+	    gw_setting_set(s->settings, a, name, value,
+		local ? GW_SET_LOCAL : GW_SET_SESSION));
 }
 
 void

@@ -469,6 +469,14 @@ lower_case(struct arena *a, const char *name)
 	return str_c(lower);
 }
 
+static struct err *
+only_by_system(struct arena *a, const char *name)
+{
+	return err_hint(ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
+			    "parameter \"%s\" cannot be changed now", name),
+	    "Use ALTER SYSTEM.");
+}
+
 /* Names with a dot that the table lacks are free for applications to use. */
 static struct err *
 check_custom(struct arena *a, const char *name)
@@ -477,10 +485,7 @@ check_custom(struct arena *a, const char *name)
 		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
 		    "unrecognized configuration parameter \"%s\"", name);
 	if (strcasecmp(name, "storage.history_retention") == 0)
-		return err_hint(
-		    ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
-			"parameter \"%s\" cannot be changed now", name),
-		    "Use ALTER SYSTEM.");
+		return only_by_system(a, name);
 	/* The catalog's lists use both as separators. */
 	if (strpbrk(name, "=:"))
 		return err_detail(
@@ -625,6 +630,8 @@ check_value(const struct gw_settings *s, struct arena *a, size_t i,
 		    "permission denied to set parameter \"%s\"", d->name);
 	if (!value)
 		return NULL;
+	if (d->flags & SETTING_SYSTEM)
+		return only_by_system(a, d->name);
 	if (strcmp(d->name, "client_encoding") == 0)
 		TRY(gw_settings_check_charset(
 		    s, a, ex_charset_find(str_c(value))));
@@ -688,6 +695,14 @@ gw_setting_needs_superuser(struct str name)
 		if (str_ieq(name, str_c(gw_setting_table[i].name)))
 			return gw_setting_table[i].flags & SETTING_SUPERUSER;
 	return false;
+}
+
+bool
+gw_setting_was_custom(const char *name)
+{
+	const struct setting *d = gw_setting_find(name);
+
+	return d && d->flags & SETTING_WAS_CUSTOM;
 }
 
 void

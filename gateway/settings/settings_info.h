@@ -26,6 +26,8 @@ const char *gw_setting_save(
 void gw_settings_reset_built_in(struct gw_settings *s);
 /* Whether only superusers may set the parameter. */
 bool gw_setting_needs_superuser(struct str name);
+/* Whether 0.5.0 took the built-in parameter for a custom one. */
+bool gw_setting_was_custom(const char *name);
 /* Names where the following GW_SET_DEFAULT values come from; a literal. */
 void gw_settings_source(struct gw_settings *s, const char *source);
 /* Records that the client has chosen this mode of the current transaction,

@@ -18,8 +18,12 @@ enum setting_kind {
 
 #define SETTING_REPORT    1u /* ParameterStatus */
 #define SETTING_READONLY  2u
-#define SETTING_LIST      4u  /* SET x = a, b joins with commas */
-#define SETTING_SUPERUSER 64u /* only superusers may set it */
+#define SETTING_LIST      4u   /* SET x = a, b joins with commas */
+#define SETTING_SUPERUSER 64u  /* only superusers may set it */
+#define SETTING_SYSTEM    128u /* only the base (settings_base.h) sets it */
+#define SETTING_WAS_CUSTOM                                                     \
+	256u /* in 0.5.0, so any role could set any value                      \
+	      */
 
 struct setting {
 	const char *name;

@@ -174,6 +174,7 @@ gw_setting_facts(
 	    .category = category_of(d),
 	    .help = d->help,
 	    .context = d->flags & SETTING_READONLY    ? "internal"
+		       : d->flags & SETTING_SYSTEM    ? "sighup"
 		       : d->flags & SETTING_SUPERUSER ? "superuser"
 						      : "user",
 	    .type = types[d->kind] ? types[d->kind] : "integer",

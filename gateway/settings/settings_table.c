@@ -305,6 +305,12 @@ check_self_grant(struct arena *a, const struct setting *d, const char *text,
 	}
 #define RESERVED_BOOL(n, v)    RESERVED(BOOL, n, v, 0, 0)
 #define RESERVED_ENUM(n, v, c) ENUM(n, v, SETTING_SUPERUSER, c, NO_EFFECT)
+#define CRON(kind, n, v, check, h)                                             \
+	{                                                                      \
+		"cron." n, SETTING_##kind, v,                                  \
+		    SETTING_SYSTEM | SETTING_WAS_CUSTOM, 0, 10000, NULL,       \
+		    check, h                                                   \
+	}
 #define FIXED(kind, n, v)                                                      \
 	{                                                                      \
 		n, SETTING_##kind, v, 0, 0, 0, NULL, check_fixed,              \
@@ -364,6 +370,22 @@ const struct setting gw_setting_table[] = {
 	check_self_grant,
 	"Sets the options, of set and inherit, with which a role that is no "
 	"superuser gets the roles that it creates (PostgreSQL version 17)."},
+    CRON(TEXT, "database_name", "postgres", NULL,
+	"Names the database that has the extension pg_cron."),
+    CRON(BOOL, "enable_superuser_jobs", "on", NULL,
+	"Lets scheduled jobs run as superusers."),
+    CRON(TEXT, "host", "localhost", NULL, NO_EFFECT),
+    CRON(BOOL, "launch_active_jobs", "on", NULL,
+	"Runs scheduled jobs; off also cancels the running ones."),
+    CRON(BOOL, "log_run", "on", NULL,
+	"Records each run of a job in cron.job_run_details."),
+    CRON(BOOL, "log_statement", "on", NULL,
+	"Logs the start and the end of each run of a job."),
+    CRON(INT, "max_running_jobs", "32", NULL,
+	"Sets how many scheduled jobs run at the same time."),
+    CRON(TEXT, "timezone", "GMT", check_timezone,
+	"Sets the time zone of the schedules of jobs."),
+    CRON(BOOL, "use_background_workers", "off", NULL, NO_EFFECT),
     {"cursor_tuple_fraction", SETTING_REAL, "0.1", 0, 0, 1, NULL, NULL,
 	"Sets the fraction of a sorted cursor's rows that the planner expects "
 	"to be fetched."},

@@ -1,11 +1,15 @@
 #include "gateway/txn/outcome.h"
 
 #include "base/fiber.h"
+#include "cluster/row.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/source.h"
+#include "gateway/kv/source_large.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/txn/overlay.h"
 #include "gateway/worker/worker.h"
+
+#define NOTE_COLUMN 4u
 
 static const uint32_t value_columns[] = {2};
 
@@ -68,19 +72,24 @@ look(struct gw_stmt *s, struct arena *a, struct str key, enum sql_row_lock lock,
 
 /* ---- the transaction itself ---- */
 
+const struct gw_overlay_table *
+gw_outcome_table(struct gw_worker *w, struct gw_overlay *o)
+{
+	const struct gw_overlay_table *t = gw_overlay_table(o, ex_outcomes.id);
+
+	return t ? t
+		 : gw_overlay_add_table(
+		       o, &ex_outcomes, gw_catalog_now(w->catalog));
+}
+
 struct err *
 gw_outcome_put(struct gw_worker *w, struct arena *a, struct gw_overlay *o,
     const uint8_t id[16], bool is_new, struct val value)
 {
-	const struct gw_overlay_table *t = gw_overlay_table(o, ex_outcomes.id);
-	struct gw_row_change c = {
+	struct gw_row_change c = {.table = gw_outcome_table(w, o),
 	    .cond = is_new ? GW_IF_STILL_ABSENT : GW_IF_ANY};
 	struct buf row;
 
-	if (!t)
-		t = gw_overlay_add_table(
-		    o, &ex_outcomes, gw_catalog_now(w->catalog));
-	c.table = t;
 	TRY(ex_outcome_key(a, id, &c.key));
 	buf_init(&row, a);
 	TRY(ex_outcome_row(a, id, value, &row));
@@ -249,4 +258,48 @@ gw_outcome_await(struct gw_stmt *s, struct arena *a, const uint8_t id[16])
 		gw_rowlocks_end(own.locks);
 	gw_stmt_progress(s);
 	return e;
+}
+
+/* ---- notes ---- */
+
+struct err *
+gw_outcome_read_note(const struct gw_stmt *s, struct arena *a,
+    const uint8_t id[16], struct gw_outcome_note *out)
+{
+	struct gw_stmt own = gw_outcome_stmt(s, NULL);
+	struct cl_row_head head;
+	struct cl_row_cur it;
+	struct cl_row_col col;
+	struct str row;
+
+	*out = (struct gw_outcome_note){.bytes = STR("")};
+	own.snapshot = NULL;
+	TRY(ex_outcome_key(a, id, &out->key));
+	TRY(gw_get_stored(&own, a, &ex_outcomes, false, &out->key, 1, &row));
+	if (!cl_row_head(row, &head))
+		return NULL;
+	out->stamp = head.stamp;
+	for (it = cl_row_columns(row); cl_row_next(&it, &col);)
+		if (col.id == NOTE_COLUMN)
+			out->bytes = col.v;
+	return NULL;
+}
+
+struct err *
+gw_outcome_put_note(struct gw_worker *w, struct arena *a, struct gw_overlay *o,
+    const uint8_t id[16], struct str bytes, cl_stamp stamp)
+{
+	struct gw_row_change c = {.table = gw_outcome_table(w, o)};
+	struct buf row;
+
+	if (stamp != GW_OUTCOME_ANY) {
+		c.cond = stamp ? GW_IF_STAMP : GW_IF_STILL_ABSENT;
+		c.stamp = stamp;
+	}
+	TRY(ex_outcome_key(a, id, &c.key));
+	buf_init(&row, a);
+	TRY(ex_outcome_row(a, id, val_bool(true), &row));
+	cl_row_col(&row, NOTE_COLUMN, CL_TAG_BYTEA, bytes);
+	c.value = buf_view(&row);
+	return gw_overlay_put(o, &c);
 }

@@ -44,6 +44,25 @@ struct err *gw_outcome_lock_row(const struct gw_stmt *s, struct arena *a,
 struct err *gw_outcome_put(struct gw_worker *w, struct arena *a,
     struct gw_overlay *o, const uint8_t id[16], bool is_new, struct val value);
 
+/* The outcomes table in a write set. */
+const struct gw_overlay_table *gw_outcome_table(
+    struct gw_worker *w, struct gw_overlay *o);
+
+/* A row that belongs to no transaction has a note instead of an outcome. */
+struct gw_outcome_note {
+	struct str key, bytes;
+	cl_stamp stamp; /* 0: there is no row, and `bytes` is empty */
+};
+/* Reads the newest version. */
+struct err *gw_outcome_read_note(const struct gw_stmt *s, struct arena *a,
+    const uint8_t id[16], struct gw_outcome_note *out);
+#define GW_OUTCOME_ANY UINT64_MAX
+/* Adds such a row to a write set. COMMIT fails unless the stored one still has
+ * `stamp`, or that is GW_OUTCOME_ANY. */
+struct err *gw_outcome_put_note(struct gw_worker *w, struct arena *a,
+    struct gw_overlay *o, const uint8_t id[16], struct str bytes,
+    cl_stamp stamp);
+
 /* Reads the row, without regard to its lock. */
 struct err *gw_outcome_read(const struct gw_stmt *s, struct arena *a,
     const uint8_t id[16], enum gw_outcome *out);

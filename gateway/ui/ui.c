@@ -49,6 +49,18 @@ gw_embedded(const char *path, struct str *body)
 	return true;
 }
 
+const char *
+gw_embedded_next(const char *directory, size_t *at)
+{
+	while (gw_embedded_files[*at].path) {
+		const char *path = gw_embedded_files[(*at)++].path;
+
+		if (str_has_prefix(str_c(path), str_c(directory)))
+			return path + strlen(directory);
+	}
+	return NULL;
+}
+
 bool
 gw_ui_file(struct str path, const char **type, struct str *body)
 {

@@ -16,6 +16,10 @@
  * is none. The contents are static. */
 bool gw_embedded(const char *path, struct str *body);
 
+/* Returns the name of the next embedded file of a directory, which ends with a
+ * slash, or NULL. *at starts at 0. */
+const char *gw_embedded_next(const char *directory, size_t *at);
+
 /* Finds a file of the web UI and its media type. `path` is what follows "/ui/"
  * in the URL; an empty path names the start page. Returns false if there is no
  * such file. */

@@ -55,6 +55,7 @@ extern const struct scenario scenario_feed, scenario_feed_move,
     scenario_slot_seal;
 extern const struct scenario scenario_subscription, scenario_subscription_move,
     scenario_subscription_freeze;
+extern const struct scenario scenario_cron, scenario_cron_freeze;
 extern const struct scenario scenario_migration;
 extern const struct scenario scenario_large_migration;
 extern const struct scenario scenario_shared_catalog;

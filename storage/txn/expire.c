@@ -24,14 +24,16 @@ struct old {
 };
 
 /* A node that is behind may not know a young subscription, but the row of such
- * a subscription is young too. */
+ * a subscription is young too. An extension's row has a term
+ * (gateway/txn/term.h). */
 static bool
 is_live_progress(const struct old *o, struct str key)
 {
 	uint8_t id[16];
 
 	return ex_outcome_id(o->arena, str_skip(key, CL_KEY_PREFIX), id) &&
-	       cl_find(o->catalog, CL_SUBSCRIPTION, cl_progress_owner(id));
+	       (cl_find(o->catalog, CL_SUBSCRIPTION, cl_progress_owner(id)) ||
+		   cl_find(o->catalog, CL_EXTENSION, cl_progress_owner(id)));
 }
 
 /* Runs on an engine thread. Ids begin with the time: behind a young row there

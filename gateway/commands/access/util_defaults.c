@@ -142,6 +142,7 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 	const struct sql_alter_set *x = &p->st->stmt->u.alter_set;
 	struct gw_defaults_key key = {0};
 	const char *name = x->set.name, *value = NULL;
+	struct err *e;
 
 	TRY(find_key(p, x, &key));
 	switch (x->set.kind) {
@@ -167,7 +168,9 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 		return set_version(p, key, value);
 	if (str_ieq(str_c(name), STR(EX_OVERRIDABLE_NAMES)))
 		return set_overridable(p, key, value);
-	TRY(gw_setting_validate(gw_session_settings(s), p->arena, name, value));
+	e = gw_setting_validate(gw_session_settings(s), p->arena, name, value);
+	if (e)
+		return gw_session_excuse(s, p->arena, name, e);
 	if (gw_setting_name(gw_session_settings(s), name))
 		name = gw_setting_name(gw_session_settings(s), name);
 	return gw_ddl_set_default(&p->stmt, p->arena, key, name, value);

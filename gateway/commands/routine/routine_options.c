@@ -68,6 +68,7 @@ read_set(struct gw_portal *p, const struct sql_set *set, struct cl_routine *f)
 {
 	struct gw_session *s = p->session;
 	const char *name = set->name, *value = NULL;
+	struct err *e;
 
 	if (set->kind == SQL_SET_RESET_ALL) {
 		f->settings = STR_NONE;
@@ -80,7 +81,9 @@ read_set(struct gw_portal *p, const struct sql_set *set, struct cl_routine *f)
 		TRY(gw_setting_text(p->arena, name, &set->args, &value));
 	if (set->kind == SQL_SET_CURRENT)
 		TRY(gw_util_current_value(s, p->arena, name, &value));
-	TRY(gw_setting_validate(gw_session_settings(s), p->arena, name, value));
+	e = gw_setting_validate(gw_session_settings(s), p->arena, name, value);
+	if (e)
+		return gw_session_excuse(s, p->arena, name, e);
 	if (gw_setting_name(gw_session_settings(s), name))
 		name = gw_setting_name(gw_session_settings(s), name);
 	f->settings =

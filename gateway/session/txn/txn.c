@@ -14,6 +14,7 @@
 #include "gateway/session/counting.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
+#include "gateway/session/login.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/notify.h"
 #include "gateway/session/services.h"
@@ -1027,6 +1028,9 @@ finish(
 		e = gw_notify_prepare(s, p->arena);
 	if (commit && !e)
 		e = gw_txn_name_whole(s, p->arena);
+	if (commit && !e && s->login)
+		e = gw_term_attach(&s->login->term, &p->stmt, p->arena,
+		    s->overlay, gw_pending_mark(s->pending));
 	if (commit && !e)
 		e = commit_writes(s, p, &open);
 	if (s->reads && err_is(e, ERRCODE_SERIALIZATION_FAILURE))

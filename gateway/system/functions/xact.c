@@ -1,5 +1,6 @@
 /* Transaction ids, their status and age, and the current snapshot. */
 #include "base/guard.h"
+#include "cluster/system_column.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/session/speculate.h"
 #include "gateway/session/txn/txn_xid.h"
@@ -120,6 +121,22 @@ BODY(xid_age)
 	return NULL;
 }
 
+/* When the row was written; for a transaction with an id, when it got that. */
+BODY(xmin_time)
+{
+	const struct val *whole = whole_xid(ctx);
+
+	UNUSED(args);
+	UNUSED(n);
+	if (!whole)
+		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "skaidb.xmin_time must be applied directly to the column "
+		    "xmin");
+	ex_set_int(out, gw_timestamp_of(cl_stamp_us(
+			    cl_stamp_near_xid((uint64_t)whole->u.i))));
+	return NULL;
+}
+
 static const struct ex_func funcs[] = {
     FN_STABLE(5059, "pg_current_xact_id", xact_id, EX_XID8),
     FN_STABLE_IS(EX_SEES_WRITES, 5060, "pg_current_xact_id_if_assigned",
@@ -134,5 +151,8 @@ static const struct ex_func funcs[] = {
     FN_VOLATILE(3360, "txid_status", xact_status, EX_TEXT, EX_INT8),
     {FN_HEAD(1181, "age", EX_INT4, EX_XID), .fn = xid_age, .strict = true,
 	.volatility = EX_STABLE, .typed_args = 1, .wants_call = true},
+    {FN_HEAD(2180003, "skaidb.xmin_time", EX_TIMESTAMPTZ, EX_XID),
+	.fn = xmin_time, .strict = true, .volatility = EX_STABLE,
+	.wants_call = true},
 };
 GW_FUNCTIONS(xact);

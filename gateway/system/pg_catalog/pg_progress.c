@@ -22,7 +22,8 @@ static const char *const kinds[] = {[CL_TASK_REPAIR] = "repair",
     [CL_TASK_REWRITE] = "rewrite",
     [CL_TASK_BACKUP] = "backup",
     [CL_TASK_RESTORE] = "restore",
-    [CL_TASK_VALIDATION] = "validation"};
+    [CL_TASK_VALIDATION] = "validation",
+    [CL_TASK_SCHEDULED] = "scheduled"};
 
 /* ---- the list ---- */
 

@@ -211,36 +211,37 @@ finish(struct line *l)
 	l->text[l->len++] = '\n';
 }
 
-static void
+static bool
 write_line(struct str line)
 {
 	if (sink) {
 		sink(sink_arg, line.p, line.len);
-		return;
+		return true;
 	}
 	while (line.len) {
 		ssize_t n = write(STDERR_FILENO, line.p, line.len);
 
 		if (n <= 0)
-			return; /* nobody to tell */
+			return false;
 		line = str_skip(line, (size_t)n);
 	}
+	return true;
 }
 
-static void
+static bool
 emit(struct str line)
 {
 	struct buf json;
+	bool written;
 
-	if (!as_json) {
-		write_line(line);
-		return;
-	}
+	if (!as_json)
+		return write_line(line);
 	buf_init(&json, arena_new(NULL, "log line"));
 	log_put_json(&json, str_of(line.p, line.len - 1));
 	buf_u8(&json, '\n');
-	write_line(buf_view(&json));
+	written = write_line(buf_view(&json));
 	arena_free(json.arena);
+	return written;
 }
 
 /* Formats the first n bytes of `fmt`, and returns the length of the result. */
@@ -330,12 +331,15 @@ log_format(struct world *w, enum log_level level, const char *area,
 	return str_of(l.text, l.len);
 }
 
-void
+bool
 log_write(struct str line)
 {
+	bool written;
+
 	pthread_mutex_lock(&lock);
-	emit(line);
+	written = emit(line);
 	pthread_mutex_unlock(&lock);
+	return written;
 }
 
 void

@@ -313,6 +313,28 @@ log_queue(struct world *w, enum log_level level, const char *area,
 	pthread_mutex_unlock(&lock);
 }
 
+static bool
+has_lost_reader(void)
+{
+	struct pollfd p = {.fd = STDERR_FILENO};
+
+	return poll(&p, 1, 0) == 1;
+}
+
+enum log_outcome
+log_try(struct str line)
+{
+	enum log_outcome outcome = LOG_BUSY;
+
+	pthread_mutex_lock(&lock);
+	if (log_has_sink() || has_room(line.len))
+		outcome = log_write(line) ? LOG_WRITTEN : LOG_FAILED;
+	else if (has_lost_reader())
+		outcome = LOG_FAILED;
+	pthread_mutex_unlock(&lock);
+	return outcome;
+}
+
 void
 log_queue_flush(void)
 {

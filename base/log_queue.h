@@ -21,6 +21,10 @@ bool log_admit(struct str source, size_t bytes);
  */
 void log_queue(struct world *w, enum log_level level, const char *area,
     const char *event, struct str source, const struct buf *fields);
+/* Writes a line of log_format that must not be left out. After LOG_BUSY the
+ * reader is behind, and the caller has to try again. */
+enum log_outcome { LOG_WRITTEN, LOG_BUSY, LOG_FAILED };
+enum log_outcome log_try(struct str line);
 /* Waits up to a second for the queued lines, before the process ends. */
 void log_queue_flush(void);
 

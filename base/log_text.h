@@ -31,10 +31,10 @@ void log_always(struct world *w, const char *area, const char *event,
     const struct buf *fields);
 
 /* For log_queue.c. The first returns such a line in the arena of `fields`, and
- * the second writes it, which can block. */
+ * the second writes it, which can block or fail. */
 struct str log_format(struct world *w, enum log_level level, const char *area,
     const char *event, const struct buf *fields);
-void log_write(struct str line);
+bool log_write(struct str line);
 bool log_has_sink(void);
 
 #endif

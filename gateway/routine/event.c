@@ -122,8 +122,6 @@ gw_events_end(struct gw_portal *p, struct gw_journal *j)
 {
 	struct gw_ddl_event event = {.event = CL_SQL_DROP};
 
-	p->env.catalog = newest_catalog(p);
-	gw_journal_sort(j);
 	TRY(gw_event_commands(p, j, &event.commands));
 	if (has_trigger(p, CL_SQL_DROP))
 		TRY(gw_event_drops(p, j, &event.dropped));

@@ -25,7 +25,8 @@ bool gw_events_apply(const struct gw_portal *p);
 /* The following functions need a transaction block, and can yield. */
 
 struct err *gw_events_start(struct gw_portal *p);
-/* Fires sql_drop and ddl_command_end for the changes in the journal. */
+/* Fires sql_drop and ddl_command_end for the changes in the sorted journal.
+ * p->env has the catalog after them. */
 struct err *gw_events_end(struct gw_portal *p, struct gw_journal *j);
 /* Fires table_rewrite. 55006 if a trigger changes the table's definition. */
 struct err *gw_events_rewrite(

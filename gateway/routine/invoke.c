@@ -5,6 +5,7 @@
 #include "gateway/routine/invocation.h"
 #include "gateway/routine/maintenance.h"
 #include "gateway/routine/routine.h"
+#include "gateway/session/audit.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/layout.h"
@@ -330,6 +331,8 @@ run_activation(struct gw_invocation *in, struct arena *a, struct val *out)
 	uint32_t before = 0;
 	struct err *e;
 
+	if (!in->trigger && !in->event)
+		TRY(gw_audit_call(s, a, r));
 	TRY(gw_activation_begin(s, a, &run.act));
 	gw_settings_span_begin(gw_session_settings(s), &span);
 	if (definer)

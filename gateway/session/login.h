@@ -42,6 +42,11 @@ struct gw_login {
 	 * and whether the running query has raised that (statement_log.h). */
 	uint8_t visited_log_class;
 	bool log_class_rose;
+	/* What those databases audit (audit.h), and the state of audit_line.c,
+	 * which may be NULL. */
+	unsigned visited_audit_classes;
+	struct gw_audit_role *visited_audit_roles;
+	struct gw_audit_state *audit;
 	bool fatal_logged; /* failure_log.c has the error that ends it */
 };
 
@@ -86,6 +91,10 @@ struct err *gw_login_use(
 /* Applies the gateway's configuration and the defaults that are stored for the
  * session's database and role. The startup packet's values come after these. */
 void gw_settings_login(struct gw_session *s);
+/* Returns the stored default that a session of this login would have in the
+ * database, or an empty text. */
+struct str gw_login_default(const struct gw_session *s, struct arena *a,
+    uint32_t database, const char *name);
 /* Between transactions: takes up changes of ALTER SYSTEM and of the options. */
 void gw_settings_follow(struct gw_session *s);
 

@@ -18,6 +18,7 @@
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/options.h"
 #include "upgrade/catalog/compat.h"
+#include "upgrade/catalog/convert.h"
 
 static void
 preset_authentication(struct gw_session *s, struct arena *a)
@@ -136,6 +137,31 @@ takes_role(
 		   !cl_role_has_privileges_of(c, login->id, o->id));
 }
 
+/* Until the raise has set them aside, any role may have stored these. */
+static bool
+is_unvetted(const struct gw_session *s, const char *name)
+{
+	return gw_setting_was_custom(name) &&
+	       ex_converted_level(gw_worker_catalog(s->w)) < CL_FEATURE_AUDIT;
+}
+
+struct str
+gw_login_default(const struct gw_session *s, struct arena *a, uint32_t database,
+    const char *name)
+{
+	const uint32_t role = gw_identity_login_role(s);
+	const struct gw_defaults_key keys[] = {
+	    {database, 0}, {0, role}, {database, role}};
+	struct str list, key, value, found = STR("");
+
+	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+		for (list = gw_defaults_of(a, gw_worker_catalog(s->w), keys[i]);
+		     cl_options_next(&list, &key, &value);)
+			if (str_eq(key, str_c(name)) && !is_unvetted(s, name))
+				found = value;
+	return found;
+}
+
 /* A stored value can have become invalid, such as a time zone that this host
  * lacks. That must not lock the role out. */
 static void
@@ -151,13 +177,14 @@ apply_defaults(struct gw_session *s, struct arena *a,
 
 		if (str_eq(name, STR(GW_VERSION_SETTING)) ||
 		    str_eq(name, STR(EX_OVERRIDABLE_NAMES)) ||
+		    is_unvetted(s, arena_cstr(a, name)) ||
 		    !(str_ieq(name, STR("role"))
 			    ? takes_role(s, key, value)
 			    : takes_default(s, arena_cstr(a, name))))
 			continue;
 		e = gw_setting_set(s->settings, a, arena_cstr(a, name),
 		    arena_cstr(a, value), GW_SET_DEFAULT);
-		if (e)
+		if (e && !gw_setting_was_custom(arena_cstr(a, name)))
 			gw_session_warn(s, a, e->sqlstate, "%s", e->message);
 	}
 }

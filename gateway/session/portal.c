@@ -10,6 +10,8 @@
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/journal.h"
 #include "gateway/schema/rebind.h"
+#include "gateway/session/audit.h"
+#include "gateway/session/audit_line.h"
 #include "gateway/session/command_event.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/identity.h"
@@ -396,10 +398,11 @@ run_utility(struct gw_session *s, struct gw_portal *p)
 	return e;
 }
 
-/* A command shares a transaction with its event triggers. A CONCURRENTLY
+/* A command shares a transaction with its event triggers, and commits after its
+ * `audited` objects are in the log. A CONCURRENTLY
  * command cannot, so its triggers get one before it and one after it. */
 static struct err *
-run_with_events(struct gw_session *s, struct gw_portal *p)
+run_with_events(struct gw_session *s, struct gw_portal *p, bool audited)
 {
 	const bool apart =
 	    s->txn == GW_TXN_IDLE &&
@@ -424,6 +427,10 @@ run_with_events(struct gw_session *s, struct gw_portal *p)
 	s->ops.journal = NULL;
 	p->spent |= apart;
 	TRY(gw_nested_block_beside(s, p->arena));
+	p->env.catalog = gw_catalog_retain(gw_txn_catalog(s), p->arena);
+	gw_journal_sort(journal);
+	if (audited)
+		TRY(gw_audit_objects(p, journal));
 	return gw_events_end(p, journal);
 }
 
@@ -433,12 +440,14 @@ static struct err *
 run_command(struct gw_session *s, struct gw_portal *p)
 {
 	struct gw_journal *outer = s->ops.journal;
+	const bool audited = gw_audit_wants_objects(p);
 	struct err *e;
 
 	if (s->nesting.portal != p)
 		return run_utility(s, p);
 	s->ops.journal = NULL;
-	e = gw_events_apply(p) ? run_with_events(s, p) : run_utility(s, p);
+	e = audited || gw_events_apply(p) ? run_with_events(s, p, audited)
+					  : run_utility(s, p);
 	s->ops.journal = outer;
 	return e;
 }
@@ -543,6 +552,17 @@ names_xmin(const struct sql_prepared *pr)
 	return false;
 }
 
+/* Routines may run after the statement's last write. Only a block's commit can
+ * require a term, or follow an audit line with the number of rows. */
+static bool
+needs_block(const struct gw_session *s, const struct sql_prepared *pr)
+{
+	if (pr->triggers_run_sql || (pr->calls_routines && pr->indivisible))
+		return true;
+	return pr->writes && !pr->utility && s->login &&
+	       (s->login->term.use || gw_audit_mark(s).delayed);
+}
+
 static struct err *
 open_once(struct gw_session *s, struct gw_portal *p)
 {
@@ -571,12 +591,10 @@ open_once(struct gw_session *s, struct gw_portal *p)
 	TRY(fit_params(p));
 	if (s->nesting.routine)
 		TRY(gw_admit_statement(p));
+	TRY(gw_audit_open(p));
 	if (p->env.no_predictions)
 		pr = sql_without_predictions(p->arena, pr);
-	/* Their routines may run after the statement's last write. Only a
-	 * block's commit can require a term. */
-	if (pr->triggers_run_sql || (pr->calls_routines && pr->indivisible) ||
-	    (pr->writes && !pr->utility && s->login && s->login->term.use))
+	if (needs_block(s, pr))
 		TRY(gw_nested_block(s, p->arena));
 	if (!pr->utility && pr->plan->nested.system_columns &&
 	    gw_txn_xid_is_due(s))
@@ -618,6 +636,8 @@ open_once(struct gw_session *s, struct gw_portal *p)
 struct err *
 gw_portal_open(struct gw_session *s, struct gw_portal *p)
 {
+	const struct gw_audit_mark audited = gw_audit_mark(s);
+
 	for (;; p->run->restarts++) {
 		struct err *e = open_once(s, p);
 		const struct gw_snapshot *snap = p->run->snapshot;
@@ -629,6 +649,7 @@ gw_portal_open(struct gw_session *s, struct gw_portal *p)
 		    !(p->stmt.stale ||
 			(snap && snap->outdated && snap->refs == 1)))
 			return e;
+		gw_audit_rewind(s, audited);
 		p->run->definitions = NULL;
 		p->run->opened = p->stmt.stale = false;
 		blocker = gw_view_take_blocker(gw_pending_view(s->pending));
@@ -1016,6 +1037,7 @@ gw_portal_run(
 	/* A block that is left is implicit: Sync or the error ends it. */
 	s->nesting.promoted = false;
 	s->nesting.own_source = NULL;
+	gw_audit_end(s);
 	gw_session_settings_end(s, !e);
 	gw_session_end(s);
 	return e;

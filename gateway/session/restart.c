@@ -5,6 +5,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/uses.h"
 #include "gateway/session/assumption.h"
+#include "gateway/session/audit_line.h"
 #include "gateway/session/descriptors.h"
 #include "gateway/session/misprediction.h"
 #include "gateway/session/txn/txn_nested.h"
@@ -26,6 +27,7 @@ struct restart {
 	bool untold, resumed;
 	bool had_read; /* the block had a snapshot or a read set */
 	uint64_t calls, portals;
+	struct gw_audit_mark audited;
 	struct gw_assumption assumption;
 	bool assumed_wrongly; /* the last attempt has */
 };
@@ -291,6 +293,7 @@ rewind_portal(struct gw_session *s, struct gw_portal *p, struct restart *r)
 	}
 	if (r->mark.blocks_ended != s->blocks_ended)
 		r->mark = gw_txn_mark(s);
+	gw_audit_rewind(s, r->audited);
 	gw_settings_span_undo(s->settings);
 	gw_descriptors_rewind(s);
 	p->run->end_us = p->stmt.end_us;
@@ -348,7 +351,8 @@ gw_restart_run(
 	    .resumed = p->run->opened,
 	    .had_read = s->snapshot || s->reads,
 	    .calls = s->nesting.calls,
-	    .portals = s->portals_made};
+	    .portals = s->portals_made,
+	    .audited = gw_audit_mark(s)};
 	struct err *e;
 
 	/* For the calling statement, if there is one. */
@@ -359,6 +363,8 @@ gw_restart_run(
 		e = attempt(p, arg, more);
 		r.assumed_wrongly = gw_assumption_end_attempt(p, &e);
 		r.doer = p->run->owns_inner ? p->inner : p;
+		if (!e)
+			e = gw_audit_flush(p, r.audited, false);
 		if (!e && s->nesting.promoted && !p->run->outer && p->done)
 			e = commit_promoted(p, &r);
 		if (!e)
@@ -368,6 +374,8 @@ gw_restart_run(
 			break;
 		rewind_portal(s, p, &r);
 	}
+	if (e)
+		(void)gw_audit_flush(p, r.audited, true);
 	gw_assumption_leave(s);
 	return e;
 }

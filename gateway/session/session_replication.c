@@ -1,11 +1,13 @@
 /* Replication commands, which a replication connection sends as simple queries.
  */
 #include "gateway/replication/sender.h"
+#include "gateway/session/audit.h"
 #include "gateway/session/cached_roles.h"
 #include "gateway/session/login.h"
 
 static struct err *
-run(struct gw_session *s, struct arena *a, const struct wire_command *c)
+run(struct gw_session *s, struct arena *a, struct str text,
+    const struct wire_command *c)
 {
 	struct cl_catalog *now = gw_catalog_retain_now(s->w->catalog, a);
 	struct gw_stmt stmt;
@@ -16,7 +18,9 @@ run(struct gw_session *s, struct arena *a, const struct wire_command *c)
 		    "current transaction is aborted, commands ignored until "
 		    "end of transaction block");
 	gw_nested_idle_begin(s, &stmt, now);
-	e = gw_replication_command(s, a, c);
+	e = gw_audit_replication(s, a, text, c->kind == WIRE_START_REPLICATION);
+	if (!e)
+		e = gw_replication_command(s, a, c);
 	gw_nested_idle_end(s);
 	if (!e || e->severity != ERR_FATAL)
 		return e;
@@ -43,7 +47,7 @@ gw_session_replicate(struct gw_session *s, struct str text, bool *taken)
 	if (*taken && !e)
 		e = gw_cached_roles_check(s, a);
 	if (*taken && !e)
-		e = run(s, a, &c);
+		e = run(s, a, text, &c);
 	if (e)
 		e = err_copy(s->msg_arena, e);
 	arena_free(a);

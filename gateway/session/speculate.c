@@ -4,6 +4,7 @@
 #include "expr/property.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/rowlocks.h"
+#include "gateway/session/audit.h"
 #include "gateway/session/sequence_guess.h"
 #include "gateway/session/session_int.h"
 #include "gateway/txn/reads.h"
@@ -342,11 +343,12 @@ learn(const struct gw_speculation *sp, uint32_t most, bool kept)
 }
 
 /* Table locks and schema changes have rules that only the ordinary requests
- * follow. */
+ * follow. The audit log must not get the statements of a wrong guess. */
 static bool
 is_possible(struct gw_session *s, struct arena *a)
 {
 	if (!s->w->conf->speculates || !s->nesting.portal || s->atomic ||
+	    gw_audits_queries(s) ||
 	    !gw_has_level(s->stmt, CL_FEATURE_LOCKING_READS) ||
 	    !gw_snapshots_possible(s->w) ||
 	    cl_pending_any(gw_catalog_now(s->w->catalog)) ||

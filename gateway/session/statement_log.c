@@ -6,9 +6,8 @@
 #include "base/conf_online.h"
 #include "base/log_text.h"
 #include "base/utf8.h"
-#include "cluster/options.h"
-#include "gateway/schema/ddl_settings.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/audit.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/log_cipher.h"
 #include "gateway/session/login.h"
@@ -294,6 +293,27 @@ log_rest(struct gw_session *s, struct str text, enum sql_text_kind kind,
 	arena_free(whole.arena);
 }
 
+struct gw_masked
+gw_log_mask(struct gw_session *s, struct arena *a, const struct sql_stmt *stmt,
+    struct str text)
+{
+	struct whole w = {text, .kind = SQL_TEXT_SENSITIVE};
+	struct buf hidden;
+
+	if (logs_secrets(s) || !gw_log_is_sensitive(s, a, text))
+		return (struct gw_masked){text, STR("")};
+	buf_init(&w.shown, arena_new(NULL, "long log text"));
+	if (text.len > TEXT_MAX)
+		fiber_compute(s->world, redact_whole, &w);
+	else
+		redact_whole(&w);
+	arena_adopt(a, w.shown.arena);
+	buf_init(&hidden, a);
+	if (stmt)
+		put_without_password(&hidden, stmt);
+	return (struct gw_masked){buf_view(&w.shown), buf_view(&hidden)};
+}
+
 /* Appends the fields of a statement. Returns whether some text was left out. */
 static bool
 put_command(struct buf *fields, const struct sql_stmt *stmt, struct str text,
@@ -545,17 +565,10 @@ class_named(struct str name)
 void
 gw_log_visit(struct gw_session *s, struct arena *a, uint32_t database)
 {
-	const uint32_t role = gw_identity_login_role(s);
-	const struct gw_defaults_key keys[] = {
-	    {database, 0}, {0, role}, {database, role}};
-	enum gw_log_class wanted = GW_LOG_NONE;
-	struct str list, name, value;
+	const enum gw_log_class wanted =
+	    class_named(gw_login_default(s, a, database, "log_statement"));
 
-	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-		for (list = gw_defaults_of(a, gw_worker_catalog(s->w), keys[i]);
-		     cl_options_next(&list, &name, &value);)
-			if (str_eq(name, STR("log_statement")))
-				wanted = class_named(value);
+	gw_audit_visit(s, a, database);
 	if (wanted > s->login->visited_log_class &&
 	    wanted > gw_settings_derived(s->settings)->log_statement) {
 		s->login->visited_log_class = (uint8_t)wanted;

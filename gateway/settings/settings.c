@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "expr/name_settings.h"
 #include "expr/numeric/currency.h"
+#include "gateway/settings/audit_settings.h"
 #include "gateway/settings/settings_base.h"
 #include "gateway/settings/settings_checks.h"
 #include "gateway/settings/settings_identity.h"
@@ -66,6 +67,7 @@ struct gw_settings {
 	uint64_t marks;
 	struct gw_settings_span *span; /* the innermost one, or NULL */
 	struct gw_derived derived;
+	struct gw_audit_choice audit;
 	struct value roles[GW_ROLE_SETTINGS]; /* ids, in decimal */
 	const struct gw_role_hooks *hooks;
 	void *hook_arg;
@@ -339,6 +341,8 @@ derive(struct gw_settings *s)
 	d->transaction_bytes = bytes(s, "transaction_size_limit");
 	d->statement_bytes = bytes(s, "statement_size_limit");
 	derive_logging(s, d);
+	(void)gw_audit_classes(now(s, "pgaudit.log"), &s->audit.classes);
+	s->audit.role = *now(s, "pgaudit.role") ? now(s, "pgaudit.role") : NULL;
 	d->track_statements =
 	    strcmp(now(s, "pg_stat_statements.track"), "none") != 0;
 	d->track_utilities = on(s, "pg_stat_statements.track_utility");
@@ -384,6 +388,12 @@ const struct gw_derived *
 gw_settings_derived(const struct gw_settings *s)
 {
 	return &s->derived;
+}
+
+const struct gw_audit_choice *
+gw_settings_audit(const struct gw_settings *s)
+{
+	return &s->audit;
 }
 
 static void

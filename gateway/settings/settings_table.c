@@ -9,6 +9,7 @@
 #include "expr/fts/config.h"
 #include "expr/name_settings.h"
 #include "expr/text/charset.h"
+#include "gateway/settings/audit_settings.h"
 #include "sql/bind/compatibility.h"
 
 struct err *
@@ -225,6 +226,21 @@ check_timezone(struct arena *a, const struct setting *d, const char *text,
 }
 
 static struct err *
+check_audit_classes(struct arena *a, const struct setting *d, const char *text,
+    const char *old, const char **out)
+{
+	unsigned classes;
+
+	(void)old;
+	*out = text;
+	return gw_audit_classes(text, &classes)
+		   ? NULL
+		   : err_hint(gw_setting_invalid(a, d, text),
+			 "The classes are read, write, function, role, ddl, "
+			 "misc, misc_set, all and none.");
+}
+
+static struct err *
 check_encoding(struct arena *a, const struct setting *d, const char *text,
     const char *old, const char **out)
 {
@@ -310,6 +326,12 @@ check_self_grant(struct arena *a, const struct setting *d, const char *text,
 		"cron." n, SETTING_##kind, v,                                  \
 		    SETTING_SYSTEM | SETTING_WAS_CUSTOM, 0, 10000, NULL,       \
 		    check, h                                                   \
+	}
+#define AUDIT_FLAGS (SETTING_SUPERUSER | SETTING_WAS_CUSTOM)
+#define AUDIT(kind, n, v, h)                                                   \
+	{                                                                      \
+		"pgaudit." n, SETTING_##kind, v, AUDIT_FLAGS, 0, 0x3fffffff,   \
+		    NULL, NULL, h                                              \
 	}
 #define FIXED(kind, n, v)                                                      \
 	{                                                                      \
@@ -627,6 +649,32 @@ const struct setting gw_setting_table[] = {
 	"Sets the least similarity for which the operator <<% is true."},
     {"pg_trgm.word_similarity_threshold", SETTING_REAL, "0.6", 0, 0, 1, NULL,
 	NULL, "Sets the least similarity for which the operator <% is true."},
+    {"pgaudit.log", SETTING_TEXT, "none", AUDIT_FLAGS | SETTING_LIST, 0, 0,
+	NULL, check_audit_classes,
+	"Sets the classes of statements that are audited."},
+    AUDIT(BOOL, "log_catalog", "on",
+	"Audits queries that read only system catalogs."),
+    AUDIT(
+	BOOL, "log_client", "off", "Also sends the audit lines to the client."),
+    ENUM("pgaudit.log_level", "log", AUDIT_FLAGS,
+	"debug5,debug4,debug3,debug2,debug1,info,notice,warning,log",
+	"Sets the level with which a client gets the audit lines."),
+    AUDIT(BOOL, "log_parameter", "off",
+	"Puts the parameters into the audit lines."),
+    AUDIT(INT, "log_parameter_max_size", "0",
+	"Sets the bytes above which the audit omits a parameter; 0 means no "
+	"limit."),
+    AUDIT(BOOL, "log_relation", "off",
+	"Gives each relation of an audited statement its own line."),
+    AUDIT(
+	BOOL, "log_rows", "off", "Adds the number of rows to the audit lines."),
+    AUDIT(BOOL, "log_statement", "on",
+	"Puts the statement into the audit lines."),
+    AUDIT(BOOL, "log_statement_once", "off",
+	"Puts a statement only into the first of its audit lines."),
+    AUDIT(TEXT, "role", "",
+	"Names the role whose privileges choose the audited relations and "
+	"columns."),
     UNUSED_ENUM(
 	"plan_cache_mode", "auto", "auto,force_generic_plan,force_custom_plan"),
     SHOWN(INT, "port", "5432",

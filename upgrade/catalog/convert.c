@@ -287,6 +287,43 @@ pin_current(struct conversion *x, struct cl_object *o)
 	       ex_pin_current(x->arena, list, x->from);
 }
 
+/* A database's entry for a role has that role's id and a colon first. */
+static bool
+is_audit_setting(struct str name)
+{
+	const char *colon = memchr(name.p, ':', name.len);
+	const struct str log = STR("pgaudit.log");
+
+	name = str_skip(name, colon ? (size_t)(colon - name.p) + 1 : 0);
+	return str_ieq(name, STR("pgaudit.role")) ||
+	       (name.len >= log.len && str_ieq(str_of(name.p, log.len), log));
+}
+
+/* Any role could store these defaults, so they must not decide about its audit.
+ * They stay visible, as custom parameters whose names end in "_former". */
+static bool
+set_audit_aside(struct conversion *x, struct cl_object *o)
+{
+	struct str *list =
+	    o->kind == CL_ROLE ? &o->u.role.settings : &o->u.database.settings;
+	const struct str suffix = STR("_former");
+	struct str rest = *list, name, value;
+	bool changed = false;
+
+	while (cl_options_next(&rest, &name, &value)) {
+		if (!is_audit_setting(name) ||
+		    str_eq(str_skip(name, name.len - suffix.len), suffix))
+			continue;
+		*list = cl_options_set(x->arena,
+		    cl_options_reset(x->arena, *list, name),
+		    str_c(arena_printf(
+			x->arena, "%.*s%s", STR_FMT(name), suffix.p)),
+		    value);
+		changed = true;
+	}
+	return changed;
+}
+
 /* A step runs when the cluster passes its level. It returns whether it has
  * changed its copy of the object, and leaves a converted object alone. */
 static const struct step {
@@ -319,6 +356,8 @@ static const struct step {
     {CL_FEATURE_BOUND_DEFINITIONS, CL_TRIGGER, mark_unbound},
     {CL_FEATURE_BOUND_DEFINITIONS, CL_POLICY, mark_unbound},
     {CL_FEATURE_BOUND_DEFINITIONS, CL_PUBLICATION_TABLE, mark_unbound},
+    {CL_FEATURE_AUDIT, CL_ROLE, set_audit_aside},
+    {CL_FEATURE_AUDIT, CL_DATABASE, set_audit_aside},
     {EVERY_LEVEL, CL_DATABASE, keep_database_level},
     {EVERY_LEVEL, CL_ROLE, pin_current},
     {EVERY_LEVEL, CL_ROUTINE, pin_current},

@@ -13,6 +13,8 @@
 #include "gateway/commands/utility/copy_options.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/audit.h"
+#include "gateway/session/audit_line.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/layout.h"
 #include "gateway/session/nested.h"
@@ -456,11 +458,13 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 	TRY(sql_require_columns(
 	    a, &p->env, c.table->id, c.ids, c.n, CL_INSERT));
 	TRY(check_row_security(p, c.table));
+	TRY(gw_audit_copy(p, c.table, c.ids, c.n));
 	/* A subscription's initial copy fires statement triggers too. */
 	p->env.applies = false;
 	c.in = wire_copy_in_new(a, &c.format.opts, c.n);
 	c.line = arena_new(a, "copy line");
-	if (sql_triggers_run_sql(a, &p->env, c.table, CL_TRIGGER_INSERT))
+	if (sql_triggers_run_sql(a, &p->env, c.table, CL_TRIGGER_INSERT) ||
+	    gw_audit_mark(s).delayed)
 		TRY(gw_nested_enter(s, a));
 	p->source = gw_txn_source(s, p, true);
 	TRY(sql_insert_begin(

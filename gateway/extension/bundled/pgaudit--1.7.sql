@@ -1,0 +1,1 @@
+-- The audit log needs no objects. This extension exists for the scripts that create it.

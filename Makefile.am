@@ -39,7 +39,7 @@ EXPR_LIBS = expr/libexpr.a $(CLUSTER_LIBS) $(ICU_LIBS) $(GMP_LIBS) \
 WIRE_LIBS = wire/libwire.a $(BASE_LIBS) $(ICU_LIBS)
 SQL_LIBS = sql/libsql.a $(EXPR_LIBS) $(PGQUERY_LIBS)
 STORAGE_LIBS = storage/libstorage.a raft/libraft.a $(EXPR_LIBS)
-GATEWAY_LIBS = gateway/libgateway.a wire/libwire.a $(SQL_LIBS)
+GATEWAY_LIBS = gateway/libgateway.a wire/libwire.a $(SQL_LIBS) $(CJOSE_LIBS)
 
 include base/module.am
 include raft/module.am

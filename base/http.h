@@ -64,7 +64,8 @@ struct http_request {
 	struct str path, query; /* still percent-encoded */
 	struct str body;
 	struct str authorization, content_type, host, origin;
-	bool scripted; /* has X-Requested-With: no login dialog is wanted */
+	struct str role; /* Skaidb-Role, which goes with a bearer token */
+	bool scripted;   /* has X-Requested-With: no login dialog is wanted */
 	bool from_prometheus;
 	const char *peer; /* "host:port" */
 	bool encrypted;
@@ -131,8 +132,9 @@ bool http_abandoned(struct http_exchange *x);
 
 /* ---- reading requests (http_request.c) ---- */
 
-/* Decodes HTTP Basic credentials. Fails with 42501 if the channel is not
- * private, and with 28000 if they are missing or malformed. */
+/* Decodes HTTP Basic credentials, or takes a bearer token as the password.
+ * Fails with 42501 if the channel is not private, and with 28000 if they are
+ * missing or malformed. */
 struct err *http_login_of(
     const struct http_request *r, struct arena *a, struct http_login *out);
 /* Takes the next name=value pair off a query string and decodes it. Call it

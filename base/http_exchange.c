@@ -442,6 +442,7 @@ read_request(struct http_exchange *x)
 	(void)evbuffer_remove(in, body, len);
 	r->body = str_of(body, len);
 	r->authorization = header_of(x, "Authorization");
+	r->role = header_of(x, "Skaidb-Role");
 	r->content_type = header_of(x, "Content-Type");
 	r->host = header_of(x, "Host");
 	r->origin = header_of(x, "Origin");

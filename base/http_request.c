@@ -35,37 +35,6 @@ base64_decode(struct arena *a, struct str text, struct str *out)
 	return true;
 }
 
-struct err *
-http_login_of(
-    const struct http_request *r, struct arena *a, struct http_login *out)
-{
-	struct str rest = str_trim_blanks(r->authorization), pair;
-
-	if (!r->authorization.p)
-		return err_hint(
-		    ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
-			"authentication is required"),
-		    "Send a role's name and password with HTTP Basic "
-		    "authentication.");
-	if (!r->private_channel)
-		return err_hint(ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
-				    "passwords from other hosts are not "
-				    "accepted over unencrypted HTTP"),
-		    "Turn on tls.http, or http_insecure_passwords if the "
-		    "network is protected otherwise.");
-	if (str_ieq(cut(&rest, ' '), STR("Basic")) &&
-	    base64_decode(a, str_trim_blanks(rest), &pair) &&
-	    !memchr(pair.p, 0, pair.len)) {
-		out->user = cut(&pair, ':');
-		out->password = pair;
-		out->request = r;
-		if (pair.p && out->user.len && str_utf8(out->user, NULL))
-			return NULL;
-	}
-	return ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
-	    "the Authorization header holds no valid HTTP Basic credentials");
-}
-
 static bool
 percent_decode(struct arena *a, struct str text, struct str *out)
 {
@@ -89,6 +58,53 @@ percent_decode(struct arena *a, struct str text, struct str *out)
 	}
 	*out = str_of(p, n);
 	return str_utf8(*out, NULL);
+}
+
+static struct err *
+read_bearer(const struct http_request *r, struct arena *a, struct str token,
+    struct http_login *out)
+{
+	*out = (struct http_login){.password = token, .request = r};
+	if (r->role.len && percent_decode(a, r->role, &out->user) &&
+	    !memchr(out->user.p, 0, out->user.len) && str_utf8(out->user, NULL))
+		return NULL;
+	return ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
+	    "a bearer token needs the header Skaidb-Role, with the "
+	    "percent-encoded name of a role");
+}
+
+struct err *
+http_login_of(
+    const struct http_request *r, struct arena *a, struct http_login *out)
+{
+	struct str rest = str_trim_blanks(r->authorization), pair, scheme;
+
+	if (!r->authorization.p)
+		return err_hint(
+		    ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
+			"authentication is required"),
+		    "Send a role's name and password with HTTP Basic "
+		    "authentication.");
+	if (!r->private_channel)
+		return err_hint(ERR(a, ERRCODE_INSUFFICIENT_PRIVILEGE,
+				    "passwords from other hosts are not "
+				    "accepted over unencrypted HTTP"),
+		    "Turn on tls.http, or http_insecure_passwords if the "
+		    "network is protected otherwise.");
+	scheme = cut(&rest, ' ');
+	if (str_ieq(scheme, STR("Bearer")))
+		return read_bearer(r, a, str_trim_blanks(rest), out);
+	if (str_ieq(scheme, STR("Basic")) &&
+	    base64_decode(a, str_trim_blanks(rest), &pair) &&
+	    !memchr(pair.p, 0, pair.len)) {
+		out->user = cut(&pair, ':');
+		out->password = pair;
+		out->request = r;
+		if (pair.p && out->user.len && str_utf8(out->user, NULL))
+			return NULL;
+	}
+	return ERR(a, ERRCODE_INVALID_AUTHORIZATION_SPECIFICATION,
+	    "the Authorization header holds no valid HTTP Basic credentials");
 }
 
 struct err *

@@ -133,6 +133,8 @@ void wire_auth_cleartext(struct buf *b);
 void wire_auth_sasl(struct buf *b);
 /* Also offers SCRAM-SHA-256-PLUS. */
 void wire_auth_sasl_plus(struct buf *b);
+/* Offers only OAUTHBEARER. */
+void wire_auth_oauth(struct buf *b);
 void wire_auth_sasl_continue(struct buf *b, struct str data);
 void wire_auth_sasl_final(struct buf *b, struct str data);
 /* What is spoken instead of the newer protocol asked for, and the options that

@@ -1,5 +1,7 @@
 #include "wire/msg.h"
+
 #include "wire/notice.h"
+#include "wire/oauth.h"
 
 size_t
 wire_begin(struct buf *b, char type)
@@ -82,6 +84,12 @@ void
 wire_auth_sasl_plus(struct buf *b)
 {
 	auth(b, 10, STR("SCRAM-SHA-256-PLUS\0SCRAM-SHA-256\0\0"));
+}
+
+void
+wire_auth_oauth(struct buf *b)
+{
+	auth(b, 10, STR(WIRE_OAUTH "\0\0"));
 }
 
 void

@@ -6,6 +6,8 @@
 #include "gateway/admin/client.h"
 
 struct cl_catalog;
+struct gw_hba_rule;
+struct gw_rules;
 
 struct gw_admin_call {
 	const struct gw_admin_host *host;
@@ -39,6 +41,10 @@ bool gw_admin_has_role(const struct gw_admin_call *c, uint32_t role);
 /* The database of a request that names none. */
 struct str gw_admin_default_database(
     struct arena *a, const struct cl_catalog *catalog, struct str user);
+/* The rule for such a request of this role, or NULL. `rules` may be NULL. */
+const struct gw_hba_rule *gw_admin_rule(struct gw_worker *w, struct arena *a,
+    const struct gw_rules *rules, const struct http_request *r,
+    struct str user);
 
 /* The routes. Each appends members to c->out. After an error of a streaming
  * reply, c->out must be ready for further members. */

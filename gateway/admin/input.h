@@ -17,6 +17,7 @@ struct gw_admin_param {
 struct gw_admin_input {
 	struct str db, sql, consistency, format;
 	struct str schema, table, address, alias, node;
+	struct str role, code, verifier, redirect_uri;
 	struct gw_admin_param *params;
 	uint32_t n_params;
 	int32_t pid; /* 0: not given */

@@ -2,6 +2,8 @@
 #include "gateway/admin/call.h"
 
 #include "base/log_queue.h"
+#include "gateway/admin/sign_in.h"
+#include "gateway/session/login_rule.h"
 #include "gateway/session/session.h"
 #include "gateway/ui/ui.h"
 #include "gateway/worker/access.h"
@@ -35,7 +37,17 @@ static const struct route {
     {"/admin/remove-node", true, "node,id,alias", gw_admin_remove_node},
     {"/admin/drain", true, "resume", gw_admin_drain},
     {"/admin/cancel", true, "pid!,terminate", gw_admin_cancel},
+    {"/sign-in/start", true, "role!", gw_admin_sign_in_start},
+    {"/sign-in/finish", true, "role!,code!,verifier!,redirect_uri!",
+	gw_admin_sign_in_finish},
 };
+
+static bool
+needs_login(const struct route *route)
+{
+	return route->run != gw_admin_sign_in_start &&
+	       route->run != gw_admin_sign_in_finish;
+}
 
 struct job {
 	const struct route *route;
@@ -70,6 +82,21 @@ gw_admin_default_database(
 		    may_connect(a, catalog, role, o))
 			return arena_str(a, o->u.database.name);
 	return STR("postgres");
+}
+
+const struct gw_hba_rule *
+gw_admin_rule(struct gw_worker *w, struct arena *a,
+    const struct gw_rules *rules, const struct http_request *r, struct str user)
+{
+	const struct cl_catalog *c = gw_worker_catalog(w);
+
+	if (!rules || !c || !cl_catalog_cluster(c))
+		return NULL;
+	return gw_login_match(w, a, rules,
+	    &(struct gw_login_client){.peer = r->peer,
+		.encrypted = r->encrypted,
+		.user = user,
+		.database = gw_admin_default_database(a, c, user)});
 }
 
 static struct err *
@@ -148,6 +175,10 @@ serve(struct gw_admin_call *c, const struct route *route)
 {
 	struct err *invalid, *e;
 
+	if (!needs_login(route)) {
+		TRY(read_arguments(c, route));
+		return route->run(c);
+	}
 	TRY(http_login_of(http_request_of(c->exchange), c->arena, &c->login));
 	invalid = read_arguments(c, route);
 	if (invalid)
@@ -233,7 +264,7 @@ start(const struct gw_admin_host *host, struct http_exchange *x,
 	struct arena *a = http_arena(x);
 	struct job *job = NEW(a, struct job);
 	struct http_login login;
-	struct err *e = http_login_of(r, a, &login);
+	struct err *e = needs_login(route) ? http_login_of(r, a, &login) : NULL;
 
 	if (!e && host->closed)
 		e = ERR(a, ERRCODE_CANNOT_CONNECT_NOW,

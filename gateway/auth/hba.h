@@ -6,6 +6,7 @@
 #include "base/cidr.h"
 #include "gateway/auth/ldap_options.h"
 #include "gateway/auth/names.h"
+#include "gateway/auth/oauth_options.h"
 
 enum gw_hba_type {
 	GW_HBA_LOCAL,
@@ -32,7 +33,9 @@ enum gw_hba_method {
 	GW_HBA_PASSWORD,
 	GW_HBA_CERT,
 	GW_HBA_PEER,
-	GW_HBA_LDAP
+	GW_HBA_LDAP,
+	GW_HBA_OAUTH,
+	GW_HBA_JWT /* takes the token as a password */
 };
 
 enum gw_hba_clientcert {
@@ -51,9 +54,10 @@ struct gw_hba_rule {
 	bool ipv4; /* the network is written in IPv4 notation */
 	enum gw_hba_method method;
 	enum gw_hba_clientcert clientcert;
-	bool by_dn;           /* clientname=DN */
-	struct str map;       /* empty: names must be equal */
-	struct gw_ldap *ldap; /* only with GW_HBA_LDAP */
+	bool by_dn;             /* clientname=DN */
+	struct str map;         /* empty: names must be equal */
+	struct gw_ldap *ldap;   /* only with GW_HBA_LDAP */
+	struct gw_oauth *oauth; /* only with GW_HBA_OAUTH and GW_HBA_JWT */
 };
 
 struct gw_hba {

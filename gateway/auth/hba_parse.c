@@ -8,7 +8,7 @@ static const char *const types[] = {
     "local", "host", "hostssl", "hostnossl", "hostgssenc", "hostnogssenc"};
 static const char *const hosts[] = {"all", "samehost", "samenet", "localhost"};
 static const char *const methods[] = {"reject", "trust", "scram-sha-256", "md5",
-    "password", "cert", "peer", "ldap"};
+    "password", "cert", "peer", "ldap", "oauth", "jwt"};
 /* PostgreSQL's other methods. */
 static const char *const unsupported[] = {
     "ident", "gss", "sspi", "pam", "bsd", "radius"};
@@ -191,6 +191,8 @@ parse_method(struct parser *p)
 		r->clientcert = GW_HBA_VERIFY_FULL;
 	if (r->method == GW_HBA_LDAP)
 		r->ldap = gw_ldap_new(p->arena);
+	if (r->method == GW_HBA_OAUTH || r->method == GW_HBA_JWT)
+		r->oauth = NEW(p->arena, struct gw_oauth);
 	return NULL;
 }
 
@@ -239,6 +241,18 @@ set_ldap_option(struct parser *p, struct str name, struct str value)
 }
 
 static struct err *
+set_oauth_option(struct parser *p, struct str name, struct str value)
+{
+	if (!p->rule->oauth)
+		return INVALID(p,
+		    "authentication option \"%.*s\" is only valid for "
+		    "authentication methods oauth and jwt",
+		    STR_FMT(name));
+	gw_oauth_set(p->arena, p->rule->oauth, name, value);
+	return NULL;
+}
+
+static struct err *
 parse_option(struct parser *p, struct str text)
 {
 	struct gw_hba_rule *r = p->rule;
@@ -255,14 +269,22 @@ parse_option(struct parser *p, struct str text)
 		return set_certificate_option(p, name, value);
 	if (gw_ldap_is_option(name))
 		return set_ldap_option(p, name, value);
+	if (gw_oauth_is_option(name))
+		return set_oauth_option(p, name, value);
+	if (r->oauth && (str_eq(name, STR("validator")) ||
+			    str_eq(name, STR("delegate_ident_mapping"))))
+		return INVALID(p,
+		    "authentication option \"%.*s\" is not supported, because "
+		    "the server verifies tokens itself",
+		    STR_FMT(name));
 	if (!str_eq(name, STR("map")))
 		return INVALID(p,
 		    "unrecognized authentication option name: \"%.*s\"",
 		    STR_FMT(name));
-	if (r->method != GW_HBA_CERT && r->method != GW_HBA_PEER)
+	if (r->method != GW_HBA_CERT && r->method != GW_HBA_PEER && !r->oauth)
 		return INVALID(p,
 		    "authentication option \"map\" is only valid for "
-		    "authentication methods peer and cert");
+		    "authentication methods peer, cert, oauth and jwt");
 	r->map = value;
 	return NULL;
 }
@@ -292,6 +314,8 @@ parse_rule(struct parser *p)
 			TRY(parse_option(p, f->tokens[i].text));
 	}
 	p->quotes_nothing = true;
+	if (r->oauth)
+		return gw_oauth_complete(p->arena, r->oauth);
 	return r->ldap ? gw_ldap_complete(p->arena, r->ldap) : NULL;
 }
 

@@ -31,11 +31,13 @@ struct gw_login {
 	size_t bytes_left;
 	struct arena *arena;
 	const char *reason; /* of a failure: for the log, not for the client */
+	bool only_asks; /* for the identity provider, so it has not failed */
 
 	/* How the client has authenticated. */
-	uint32_t role;           /* 0: not yet */
-	struct gw_hba_rule rule; /* without its lists of names and `ldap` */
-	struct str directory;    /* the rule's LDAP options, as one text */
+	uint32_t role; /* 0: not yet */
+	struct gw_hba_rule
+	    rule; /* without its lists of names, `ldap` and `oauth` */
+	struct str directory;    /* those two, as one text */
 	const char *system_user; /* method:identity; NULL under trust */
 	struct gw_occupant occupant;
 	/* The highest log_statement of the other databases that it has used,

@@ -1,14 +1,17 @@
 /* Finds the rule for a client, and runs the rule's authentication method. */
 #include <pwd.h>
 
+#include "base/http.h"
 #include "base/tls.h"
 #include "cluster/password.h"
 #include "cluster/roles.h"
 #include "gateway/auth/ldap_login.h"
+#include "gateway/auth/provider.h"
 #include "gateway/session/cached_roles.h"
 #include "gateway/session/context.h"
 #include "gateway/session/login.h"
 #include "gateway/session/login_rule.h"
+#include "wire/oauth.h"
 #include "wire/scram.h"
 
 #define REFUSED(a, ...)                                                        \
@@ -96,7 +99,8 @@ find_rule(struct gw_session *s, struct arena *a, const struct gw_rules *rules,
 		    .clientcert = r->clientcert,
 		    .by_dn = r->by_dn,
 		    .map = arena_str(a, r->map),
-		    .ldap = r->ldap};
+		    .ldap = r->ldap,
+		    .oauth = r->oauth};
 	if (rules && (!r || r->method == GW_HBA_REJECT))
 		return REFUSED(a,
 		    "%s for host \"%s\", user \"%.*s\", database \"%.*s\", %s",
@@ -104,9 +108,10 @@ find_rule(struct gw_session *s, struct arena *a, const struct gw_rules *rules,
 		      : "no pg_hba.conf entry",
 		    host_of(s, a), STR_FMT(l->user), STR_FMT(database),
 		    l->encrypted ? "SSL encryption" : "no encryption");
-	/* An HTTP request always presents a password, and never a certificate.
+	/* An HTTP request always presents a password or a token, and never a
+	 * certificate.
 	 */
-	if (l->http && out->method != GW_HBA_LDAP)
+	if (l->http && !out->ldap && !out->oauth)
 		out->method = GW_HBA_PASSWORD;
 	return NULL;
 }
@@ -124,19 +129,22 @@ covers(const struct gw_hba_rule *had, const struct gw_hba_rule *next)
 	if (next->clientcert > had->clientcert)
 		return false;
 	if ((next->clientcert == GW_HBA_VERIFY_FULL ||
-		next->method == GW_HBA_PEER) &&
+		next->method == GW_HBA_PEER || next->oauth) &&
 	    (next->by_dn != had->by_dn || !str_eq(next->map, had->map)))
 		return false;
 	return next->method == GW_HBA_TRUST || next->method == had->method ||
 	       (uses_password(next->method) && uses_password(had->method));
 }
 
-/* Equal for rules that admit the same users, and empty without LDAP. */
+/* Equal for rules that admit the same users, and empty without LDAP or tokens.
+ */
 static struct str
 directory_of(struct arena *a, const struct gw_hba_rule *r)
 {
-	struct str options[GW_LDAP_SHOWN_MAX];
-	uint32_t n = r->ldap ? gw_ldap_show(a, r->ldap, options) : 0;
+	struct str options[GW_LDAP_SHOWN_MAX + GW_OAUTH_OPTIONS];
+	uint32_t n = r->ldap    ? gw_ldap_show(a, r->ldap, options)
+		     : r->oauth ? gw_oauth_show(a, r->oauth, options)
+				: 0;
 	struct buf b;
 
 	buf_init(&b, a);
@@ -152,7 +160,8 @@ gw_login_recheck(struct gw_session *s, struct arena *a, struct str database)
 
 	TRY(find_rule(s, a, gw_auth_rules(s->login->auth, a), database, &next));
 	if (covers(&s->login->rule, &next) &&
-	    (!next.ldap || str_eq(directory_of(a, &next), s->login->directory)))
+	    (!(next.ldap || next.oauth) ||
+		str_eq(directory_of(a, &next), s->login->directory)))
 		return NULL;
 	return err_hint(
 	    REFUSED(a,
@@ -177,9 +186,10 @@ failed(struct gw_session *s, const char *reason)
 		    "password authentication failed for user \"%.*s\"",
 		    STR_FMT(l->user));
 	return REFUSED(l->arena, "%s authentication failed for user \"%.*s\"",
-	    m == GW_HBA_CERT   ? "certificate"
-	    : m == GW_HBA_PEER ? "Peer"
-			       : "\"trust\"",
+	    m == GW_HBA_CERT                       ? "certificate"
+	    : m == GW_HBA_PEER                     ? "Peer"
+	    : m == GW_HBA_OAUTH || m == GW_HBA_JWT ? "OAuth bearer"
+						   : "\"trust\"",
 	    STR_FMT(l->user));
 }
 
@@ -299,15 +309,22 @@ note_identity(struct gw_session *s, struct str name)
 		    gw_hba_method_name(l->rule.method), STR_FMT(name));
 }
 
+bool
+gw_login_maps(const struct gw_worker *w, struct arena *a,
+    const struct gw_rules *rules, struct str map, const char *name,
+    struct str user)
+{
+	return gw_ident_allows(&rules->ident, a, map, str_c(name),
+	    &(struct gw_auth_user){user, in_role, &(struct member){w, user}});
+}
+
 static struct err *
 check_name(struct gw_session *s, const struct gw_rules *rules, const char *name)
 {
 	struct gw_login *l = s->login;
 
 	note_identity(s, str_c(name));
-	if (gw_ident_allows(&rules->ident, l->arena, l->rule.map, str_c(name),
-		&(struct gw_auth_user){
-		    l->user, in_role, &(struct member){s->w, l->user}}))
+	if (gw_login_maps(s->w, l->arena, rules, l->rule.map, name, l->user))
 		return NULL;
 	if (l->rule.map.len)
 		return failed(s, arena_printf(l->arena,
@@ -394,6 +411,90 @@ check_directory(struct gw_session *s)
 	return e;
 }
 
+/* ---- tokens ---- */
+
+static struct err *
+read_bearer(struct gw_session *s, struct str *token)
+{
+	struct arena *a = s->login->arena;
+	struct str body, mechanism, data;
+
+	wire_auth_oauth(&s->out);
+	TRY(gw_login_read(s, &body));
+	TRY(wire_sasl_first_read(a, body, &mechanism, &data));
+	if (!str_eq(mechanism, STR(WIRE_OAUTH)))
+		return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
+		    "client selected an invalid SASL authentication mechanism");
+	/* The client may leave its first message for a further round. */
+	if (!data.p) {
+		wire_auth_sasl_continue(&s->out, STR(""));
+		TRY(gw_login_read(s, &data));
+	}
+	return wire_oauth_read(a, data, token);
+}
+
+/* Tells the client where it can get a token. */
+static struct err *
+name_provider(struct gw_session *s)
+{
+	const struct gw_oauth *rule = s->login->rule.oauth;
+	struct buf json;
+	struct str end;
+
+	buf_init(&json, s->login->arena);
+	buf_str(&json,
+	    STR("{\"status\":\"invalid_token\",\"openid-configuration\":"));
+	http_json_string(&json, str_c(rule->discovery));
+	buf_str(&json, STR(",\"scope\":"));
+	http_json_string(&json, str_c(rule->values[GW_OAUTH_SCOPE]));
+	buf_u8(&json, '}');
+	wire_auth_sasl_continue(&s->out, buf_view(&json));
+	TRY(gw_login_read(s, &end));
+	return str_eq(end, WIRE_OAUTH_END)
+		   ? NULL
+		   : ERR(s->login->arena, ERRCODE_PROTOCOL_VIOLATION,
+			 "malformed " WIRE_OAUTH " message");
+}
+
+/* If the provider is down, HTTP clients get 08001, so that they keep their
+ * token. The role's own password and its expiry do not count. */
+static struct err *
+check_token(struct gw_session *s, const struct gw_rules *rules)
+{
+	struct gw_login *l = s->login;
+	const bool sasl = l->rule.method == GW_HBA_OAUTH && !l->http;
+	struct gw_oauth_call call = {.auth = l->auth,
+	    .world = s->world,
+	    .arena = l->arena,
+	    .rule = l->rule.oauth,
+	    .http = l->http,
+	    .deadline_us = l->deadline_us};
+	enum gw_oauth_result result;
+	const char *identity = NULL;
+	struct str token = STR_NONE;
+	struct err *e;
+
+	if (!l->http && !l->encrypted && !stream_peer_is_local(s->stream))
+		return err_hint(
+		    REFUSED(l->arena, "a token requires SSL encryption (TLS)"),
+		    "Connect with sslmode=verify-full.");
+	l->directory = arena_str(s->arena, directory_of(l->arena, &l->rule));
+	TRY(sasl ? read_bearer(s, &token) : read_cleartext(s, &token));
+	l->only_asks = sasl && !token.len;
+	result = gw_oauth_verify(&call, token, &identity);
+	if (result == GW_OAUTH_OK)
+		return check_name(s, rules, identity);
+	e = failed(s, call.reason);
+	if (result == GW_OAUTH_UNAVAILABLE)
+		err_detail(e, "The identity provider is not available.");
+	if (result == GW_OAUTH_UNAVAILABLE && l->http)
+		memcpy(
+		    e->sqlstate, ERRCODE_UNABLE_TO_CONNECT, sizeof e->sqlstate);
+	if (sasl)
+		TRY(name_provider(s));
+	return e;
+}
+
 static struct err *
 run_method(struct gw_session *s, const struct gw_rules *rules)
 {
@@ -408,6 +509,8 @@ run_method(struct gw_session *s, const struct gw_rules *rules)
 	}
 	if (r->method == GW_HBA_LDAP)
 		TRY(check_directory(s));
+	if (r->oauth)
+		TRY(check_token(s, rules));
 	if (r->method == GW_HBA_PEER)
 		TRY(check_peer(s, rules));
 	return r->clientcert == GW_HBA_VERIFY_FULL ? check_subject(s, rules)
@@ -438,6 +541,7 @@ gw_login_authenticate(struct gw_session *s)
 		    s, l->arena, uses_password(l->rule.method)));
 		TRY(run_method(s, rules));
 		l->rule.ldap = NULL;
+		l->rule.oauth = NULL;
 	}
 	wire_auth_ok(&s->out);
 	role = find_role(s, l->user);

@@ -17,4 +17,9 @@ const struct gw_hba_rule *gw_login_match(const struct gw_worker *w,
     struct arena *a, const struct gw_rules *rules,
     const struct gw_login_client *c);
 
+/* Whether the map lets the holder of this outside name log in as `user`. */
+bool gw_login_maps(const struct gw_worker *w, struct arena *a,
+    const struct gw_rules *rules, struct str map, const char *name,
+    struct str user);
+
 #endif

@@ -462,11 +462,12 @@ refuse(struct gw_session *s, struct err *e)
 	/* Clients disconnect to ask for a password, and so do health checks. */
 	if (s->broken && !s->login->reason)
 		return;
-	if (str_has_prefix(str_c(e->sqlstate), STR("28")))
+	if (str_has_prefix(str_c(e->sqlstate), STR("28")) &&
+	    !s->login->only_asks)
 		metric_inc(M_GW_LOGINS_FAILED);
 	if (err_is(e, ERRCODE_TOO_MANY_CONNECTIONS))
 		metric_inc(M_GW_CONNECTIONS_REFUSED);
-	if (!err_is(e, ERRCODE_CANNOT_CONNECT_NOW))
+	if (!err_is(e, ERRCODE_CANNOT_CONNECT_NOW) && !s->login->only_asks)
 		log_failure(s, e);
 	e->severity = ERR_FATAL;
 	gw_session_error(s, e);

@@ -34,6 +34,8 @@ try_rule(struct arena *a, struct gw_hba_rule *r)
 	ASSERT(r->type == GW_HBA_HOSTSSL || r->clientcert == GW_HBA_NO_CERT);
 	(void)gw_hba_trusts_loopback(r);
 	ASSERT((r->method == GW_HBA_LDAP) == (r->ldap != NULL));
+	ASSERT(!r->oauth ||
+	       (*r->oauth->issuer && *r->oauth->values[GW_OAUTH_AUDIENCE]));
 	if (r->ldap) {
 		struct str shown[GW_LDAP_SHOWN_MAX];
 

@@ -47,8 +47,8 @@ set_address(struct gw_fill *f, const struct gw_hba_rule *r)
 static void
 set_options(struct gw_fill *f, const struct gw_hba_rule *r)
 {
-	struct str *options =
-	    NEW_N(f->scratch, struct str, 3 + GW_LDAP_SHOWN_MAX);
+	struct str *options = NEW_N(
+	    f->scratch, struct str, 3 + GW_LDAP_SHOWN_MAX + GW_OAUTH_OPTIONS);
 	uint32_t n = 0;
 
 	if (r->map.len)
@@ -62,6 +62,8 @@ set_options(struct gw_fill *f, const struct gw_hba_rule *r)
 		options[n++] = STR("clientname=DN");
 	if (r->ldap)
 		n += gw_ldap_show(f->scratch, r->ldap, options + n);
+	if (r->oauth)
+		n += gw_oauth_show(f->scratch, r->oauth, options + n);
 	if (n)
 		gw_set_strs(f, "options", options, n);
 }

@@ -129,7 +129,7 @@ export const events = new EventTarget();
 /**
  * Keeps the credentials until the browser tab closes or forgetSession() runs.
  * @param {string} role
- * @param {string} password
+ * @param {string} password or a token
  */
 export function setCredentials(role, password) {
   const utf8 = new TextEncoder().encode(`${role}:${password}`);

@@ -1,6 +1,7 @@
 // The sign-in form.
 import { forgetSession, get, setCredentials } from './api.js';
-import { h } from './dom.js';
+import { button, h } from './dom.js';
+import { visitProvider } from './provider.js';
 import { brand, failure, note } from './widgets.js';
 
 /**
@@ -16,10 +17,18 @@ export function showLogin(signedIn, reason) {
   });
   const submit = h('button', { type: 'submit', class: 'primary' }, 'Sign in');
   const problem = h('div', { class: 'stack' }, reason);
+  const elsewhere = button('Use the identity provider', async () => {
+    if (!role.reportValidity()) return;
+    try {
+      await visitProvider(role.value);
+    } catch (error) {
+      problem.replaceChildren(failure(error, 'Check that it is running, and try again.'));
+    }
+  });
   const form = h('form', { class: 'card stack' },
     h('div', {}, h('h1', {}, 'Sign in'), h('p', { class: 'muted' }, 'Use a SQL role and its password.')),
-    problem, h('label', {}, 'Role', role), h('label', {}, 'Password', password), submit,
-    note('The web UI always requires a password, even on this machine. To set one, run this in psql:'),
+    problem, h('label', {}, 'Role', role), h('label', {}, 'Password', password), submit, elsewhere,
+    note('The web UI always requires a password or a token, even on this machine. To set a password, run this in psql:'),
     h('pre', {}, "ALTER ROLE postgres PASSWORD '…';"));
   form.onsubmit = async (event) => {
     event.preventDefault();

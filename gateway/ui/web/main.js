@@ -11,6 +11,7 @@ import { loadTab } from './load.js';
 import { showLogin } from './login.js';
 import { metricsTab } from './metrics.js';
 import { overviewTab } from './overview.js';
+import { returnFromProvider } from './provider.js';
 import { statementsTab } from './statements.js';
 import { brand, failure, notice } from './widgets.js';
 
@@ -90,13 +91,11 @@ function showFrame(user) {
 
 async function start() {
   document.documentElement.dataset.theme = localStorage.getItem(THEME) ?? '';
-  if (!hasCredentials()) {
-    showLogin(showFrame, null);
-    return;
-  }
   document.body.replaceChildren(h('p', { class: 'loading' }, 'Loading…'));
   try {
-    showFrame((await get('cluster', AbortSignal.timeout(30000))).user);
+    await returnFromProvider();
+    if (hasCredentials()) showFrame((await get('cluster', AbortSignal.timeout(30000))).user);
+    else showLogin(showFrame, null);
   } catch (error) {
     forgetSession();
     showLogin(showFrame, failure(error, 'Check that it is running, and sign in again.'));

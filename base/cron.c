@@ -72,6 +72,24 @@ parse_item(const struct field *f, char *item, bool lenient, uint64_t *bits)
 	return lenient || from <= to;
 }
 
+static bool
+has_date(const struct cron *c)
+{
+	static const uint8_t days[] = {
+	    0, 31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+	const uint64_t weekdays = c->fields[CRON_WEEKDAY];
+
+	for (int month = 1; month <= 12; month++) {
+		const uint64_t dates =
+		    c->fields[CRON_DAY] & ((UINT64_C(2) << days[month]) - 1);
+
+		if (c->fields[CRON_MONTH] >> month & 1 &&
+		    (c->either_day ? dates || weekdays : dates && weekdays))
+			return true;
+	}
+	return false;
+}
+
 /* Returns what is wrong, or NULL. */
 static const char *
 parse_fields(struct arena *a, char *text, bool lenient, struct cron *c)
@@ -95,8 +113,7 @@ parse_fields(struct arena *a, char *text, bool lenient, struct cron *c)
 	if ((word && !lenient) || i < CRON_FIELDS)
 		return "it must have five fields";
 	c->fields[CRON_WEEKDAY] |= c->fields[CRON_WEEKDAY] >> 7;
-	return !lenient && cron_next(c, 0) == UINT64_MAX ? "no day matches it"
-							 : NULL;
+	return !lenient && !has_date(c) ? "no day matches it" : NULL;
 }
 
 static const char *
@@ -221,7 +238,7 @@ cron_next(const struct cron *c, uint64_t us)
 
 	if (c->every_s)
 		return (us / SECOND / c->every_s + 1) * c->every_s * SECOND;
-	if (!c->fields[CRON_MINUTE] || !c->fields[CRON_HOUR])
+	if (!c->fields[CRON_MINUTE] || !c->fields[CRON_HOUR] || !has_date(c))
 		return UINT64_MAX;
 	for (unsigned n = 0; n < SEARCH_DAYS; n++, day++, minute = 0) {
 		if (!has_day(c, day))

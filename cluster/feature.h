@@ -359,5 +359,10 @@
 #define CL_FEATURE_WRITES_IN_FLIGHT 12u
 /* A node's change buffer may hold removals of index entries. */
 #define CL_FEATURE_BUFFERED_REMOVALS 12u
+/* Only superusers have stored the defaults of the audit log. */
+#define CL_FEATURE_AUDIT 12u
+/* Gateways have the functions that bundled scripts call, and nodes keep the
+ * term of an extension (gateway/txn/term.h). */
+#define CL_FEATURE_BUNDLED_EXTENSIONS 12u
 
 #endif

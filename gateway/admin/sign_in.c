@@ -6,6 +6,7 @@
 #include "gateway/worker/worker.h"
 
 #define LOGGED_MAX 400u
+#define FIELD_MAX  4096u /* bytes of each value that goes to the provider */
 
 /* A SQL client learns as much from the server's request for a token. */
 static struct err *
@@ -92,6 +93,10 @@ gw_admin_sign_in_finish(struct gw_admin_call *c)
 	struct gw_oauth_call call;
 	const char *token;
 
+	if (c->in.code.len > FIELD_MAX || c->in.verifier.len > FIELD_MAX ||
+	    c->in.redirect_uri.len > FIELD_MAX)
+		return ERR(c->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+		    "an argument is longer than %u bytes", FIELD_MAX);
 	TRY(prepare(c, &call));
 	result = gw_oauth_redeem(&call,
 	    (struct gw_oauth_code){

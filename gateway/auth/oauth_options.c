@@ -1,6 +1,7 @@
 #include "gateway/auth/oauth_options.h"
 
-#define WELL_KNOWN      "/.well-known/openid-configuration"
+#define WELL_KNOWN      "/.well-known/"
+#define DESCRIPTION     WELL_KNOWN "openid-configuration"
 #define INVALID(a, ...) ERR((a), ERRCODE_CONFIG_FILE_ERROR, __VA_ARGS__)
 
 static const char *const names[GW_OAUTH_OPTIONS] = {
@@ -35,19 +36,26 @@ gw_oauth_set(
 	o->values[find(name)] = arena_cstr(a, value);
 }
 
-/* As in PostgreSQL, the option may also be the URL of the description. */
+/* As in PostgreSQL, the option may also be the URL of the description. libpq
+ * derives the issuer from that URL, so a final slash must stay in it. */
 static void
 read_issuer(struct arena *a, struct gw_oauth *o)
 {
-	const struct str suffix = STR(WELL_KNOWN);
-	struct str issuer = str_c(o->values[GW_OAUTH_ISSUER]);
+	const char *given = o->values[GW_OAUTH_ISSUER];
+	const char *known = strstr(given, WELL_KNOWN), *name;
+	const int len = (int)strlen(given);
 
-	if (issuer.len > suffix.len &&
-	    str_eq(str_skip(issuer, issuer.len - suffix.len), suffix))
-		issuer.len -= suffix.len;
-	o->issuer = arena_cstr(a, issuer);
-	issuer.len -= issuer.p[issuer.len - 1] == '/';
-	o->discovery = arena_printf(a, "%.*s" WELL_KNOWN, STR_FMT(issuer));
+	if (known) {
+		name = known + strlen(WELL_KNOWN);
+		o->issuer = arena_printf(a, "%.*s%s", (int)(known - given),
+		    given, name + strcspn(name, "/"));
+		o->advertised = o->discovery = given;
+		return;
+	}
+	o->issuer = given;
+	o->advertised = arena_printf(a, "%s" DESCRIPTION, given);
+	o->discovery = arena_printf(
+	    a, "%.*s" DESCRIPTION, len - (given[len - 1] == '/'), given);
 }
 
 struct err *
@@ -69,7 +77,8 @@ gw_oauth_complete(struct arena *a, struct gw_oauth *o)
 		return INVALID(
 		    a, "the option \"issuer\" must begin with https://");
 	read_issuer(a, o);
-	return NULL;
+	return *o->issuer ? NULL
+			  : INVALID(a, "the option \"issuer\" names no issuer");
 }
 
 uint32_t

@@ -19,8 +19,9 @@ enum gw_oauth_option {
 struct gw_oauth {
 	/* After gw_oauth_complete, one that was not given is empty. */
 	const char *values[GW_OAUTH_OPTIONS];
-	const char *issuer;    /* as tokens name it */
-	const char *discovery; /* the URL of the provider's description */
+	const char *issuer;     /* as tokens name it */
+	const char *discovery;  /* the URL of the provider's description */
+	const char *advertised; /* the same, in the form that libpq expects */
 };
 
 bool gw_oauth_is_option(struct str name);

@@ -32,6 +32,7 @@ struct provider {
 	struct gw_provider_times times;
 	struct arena *arena; /* of `known`; may be NULL */
 	struct description known;
+	uint64_t fetches; /* that have ended */
 	bool failing;
 	char failure[LOGGED_MAX];
 };
@@ -45,6 +46,8 @@ gw_provider_step(const struct gw_provider_times *t, uint64_t now_us, bool found)
 	const bool busy = now_us < t->busy_until_us;
 	const bool may_fetch = !busy && now_us >= t->next_us;
 
+	if (busy && now_us < t->awaited_until_us)
+		return GW_PROVIDER_WAIT;
 	if (found && t->fetched_us && now_us < t->fetched_us + KEEP_US)
 		return may_fetch && now_us >= t->fetched_us + REFRESH_US
 			   ? GW_PROVIDER_REFRESH
@@ -59,7 +62,7 @@ gw_provider_step(const struct gw_provider_times *t, uint64_t now_us, bool found)
 static const char *
 name_of(struct arena *a, const struct gw_oauth *o)
 {
-	return arena_printf(a, "%s\n%s\n%s\n%d", o->issuer,
+	return arena_printf(a, "%s\n%s\n%s\n%d", o->discovery,
 	    o->values[GW_OAUTH_JWKS], o->values[GW_OAUTH_CA_FILE],
 	    *o->values[GW_OAUTH_CLIENT_ID] != 0);
 }
@@ -187,6 +190,7 @@ fetch_ev(void *arg)
 	pthread_mutex_lock(&lock);
 	p = provider_named(f->name, f->started_us);
 	p->times.busy_until_us = 0;
+	p->fetches++;
 	p->failing = why;
 	if (why) {
 		(void)snprintf(p->failure, sizeof p->failure, "%s", why);
@@ -223,57 +227,104 @@ fetch(struct gw_oauth_call *c, uint64_t now_us, uint64_t deadline_us)
 
 /* ---- looking up ---- */
 
-/* A waiting HTTP request occupies a handler, so most handlers stay free. */
-static atomic_uint waiting_requests;
+/* A waiting HTTP request occupies a handler, so most handlers stay free. Anyone
+ * can start an exchange, so those have a quota of their own. */
+static atomic_uint waiting_logins, waiting_exchanges;
 
 static bool
-begin_wait(struct gw_oauth_call *c)
+begin_wait(struct gw_oauth_call *c, atomic_uint *waiting)
 {
-	if (!c->http || waiting_requests++ <
-			    gw_auth_conf(c->auth)->http_connections_max / 8)
+	if (!c->http ||
+	    (*waiting)++ < gw_auth_conf(c->auth)->http_connections_max / 8)
 		return true;
-	waiting_requests--;
-	c->reason = "too many requests are waiting for the provider";
+	(*waiting)--;
 	return false;
 }
 
-static void
-end_wait(const struct gw_oauth_call *c)
-{
-	waiting_requests -= c->http;
-}
-
-/* Copies what the caller needs: the token's keys, or else the endpoints. A step
- * that fetches is reserved for the caller. */
-static enum gw_provider_step
-look(struct gw_oauth_call *c, const struct gw_jwt *token, uint64_t now_us,
-    bool may_fetch, struct description *out)
-{
-	const char *name = name_of(c->arena, c->rule);
+struct lookup {
+	struct gw_oauth_call *call;
+	const char *name;
+	const struct gw_jwt *token; /* NULL: the endpoints are wanted */
+	struct description found;   /* with only the token's keys */
 	struct gw_provider_times times;
+	uint64_t fetches;
+};
+
+enum look { LOOK, LOOK_FOR_NEWER, LOOK_LAST };
+
+/* Copies what the caller needs. A step that fetches is reserved for it. */
+static enum gw_provider_step
+look(struct lookup *l, enum look how)
+{
+	struct gw_oauth_call *c = l->call;
+	const uint64_t now_us = world_mono_us(c->world);
+	struct description *out = &l->found;
 	enum gw_provider_step step;
 	struct provider *p;
 
 	pthread_mutex_lock(&lock);
-	p = provider_named(name, now_us);
+	p = provider_named(l->name, now_us);
 	*out = (struct description){.authorization = "", .token = ""};
-	if (p->arena && token) {
-		out->keys = gw_jwt_candidates(c->arena, token, p->known.keys);
+	if (p->arena && l->token) {
+		out->keys =
+		    gw_jwt_candidates(c->arena, l->token, p->known.keys);
 	} else if (p->arena) {
 		out->authorization =
 		    arena_strdup(c->arena, p->known.authorization);
 		out->token = arena_strdup(c->arena, p->known.token);
 	}
-	times = p->times;
-	times.next_us = may_fetch ? times.next_us : UINT64_MAX;
-	step = gw_provider_step(&times, now_us, out->keys.n || *out->token);
+	l->times = p->times;
+	if (how == LOOK_LAST) {
+		l->times.next_us = UINT64_MAX;
+		l->times.awaited_until_us = 0;
+	}
+	step = gw_provider_step(&l->times, now_us,
+	    how != LOOK_FOR_NEWER && (out->keys.n || *out->token));
 	if (step == GW_PROVIDER_FETCH || step == GW_PROVIDER_REFRESH) {
 		p->times.next_us = now_us + PAUSE_US;
 		p->times.busy_until_us = now_us + FETCH_US;
+		p->times.awaited_until_us =
+		    step == GW_PROVIDER_REFRESH && !p->failing
+			? now_us + SECOND_US
+			: 0;
 	}
-	c->reason = p->failing ? arena_strdup(c->arena, p->failure) : NULL;
+	l->fetches = p->fetches;
+	c->reason = p->failing ? arena_strdup(c->arena, p->failure)
+		    : step == GW_PROVIDER_WAIT
+			? "the provider has not answered yet"
+			: NULL;
 	pthread_mutex_unlock(&lock);
 	return step;
+}
+
+static bool
+has_fetched(const struct lookup *l, uint64_t now_us)
+{
+	bool ended;
+
+	pthread_mutex_lock(&lock);
+	ended = provider_named(l->name, now_us)->fetches != l->fetches;
+	pthread_mutex_unlock(&lock);
+	return ended;
+}
+
+/* Waits for the running fetch, and never for a later one. */
+static void
+await_fetch(const struct lookup *l)
+{
+	struct gw_oauth_call *c = l->call;
+	uint64_t now_us = world_mono_us(c->world);
+	const uint64_t until_us = now_us < l->times.awaited_until_us
+				      ? l->times.awaited_until_us
+				      : l->times.busy_until_us;
+
+	if (!begin_wait(c, &waiting_logins))
+		return;
+	while (now_us < until_us && now_us < c->deadline_us &&
+	       !has_fetched(l, now_us) &&
+	       fiber_sleep(c->world, now_us + POLL_US) != WAKE_CANCEL)
+		now_us = world_mono_us(c->world);
+	waiting_logins -= c->http;
 }
 
 static void
@@ -287,12 +338,16 @@ log_failure(const struct gw_oauth_call *c)
 	    c->rule->issuer, buf_cstr(&b));
 }
 
+/* GW_OAUTH_REFUSED: the provider has answered, and has no such thing. */
 static enum gw_oauth_result
-await(struct gw_oauth_call *c, const struct gw_jwt *token,
-    enum gw_provider_step step, struct description *out)
+find(struct gw_oauth_call *c, const struct gw_jwt *token, enum look how,
+    struct description *out)
 {
-	const bool fetches = step != GW_PROVIDER_WAIT;
-	uint64_t now_us = world_mono_us(c->world);
+	struct lookup l = {c, name_of(c->arena, c->rule), .token = token};
+	enum gw_provider_step step = look(&l, how);
+	const bool fetches =
+	    step == GW_PROVIDER_FETCH || step == GW_PROVIDER_REFRESH;
+	const uint64_t now_us = world_mono_us(c->world);
 
 	if (fetches)
 		fetch(c, now_us,
@@ -300,41 +355,16 @@ await(struct gw_oauth_call *c, const struct gw_jwt *token,
 			    now_us + SECOND_US < c->deadline_us
 			? now_us + SECOND_US
 			: c->deadline_us);
-	while ((step = look(c, token, now_us = world_mono_us(c->world), false,
-		    out)) == GW_PROVIDER_WAIT)
-		if (now_us >= c->deadline_us ||
-		    fiber_sleep(c->world, now_us + POLL_US) == WAKE_CANCEL) {
-			c->reason = "the provider has not answered in time";
-			break;
-		}
+	else if (step == GW_PROVIDER_WAIT)
+		await_fetch(&l);
+	if (fetches || step == GW_PROVIDER_WAIT)
+		step = look(&l, LOOK_LAST);
 	if (fetches && c->reason)
 		log_failure(c);
+	*out = l.found;
 	return step == GW_PROVIDER_USE ? GW_OAUTH_OK
 	       : c->reason             ? GW_OAUTH_UNAVAILABLE
 				       : GW_OAUTH_REFUSED;
-}
-
-/* GW_OAUTH_REFUSED: the provider has answered, and has no such thing. */
-static enum gw_oauth_result
-find(struct gw_oauth_call *c, const struct gw_jwt *token,
-    struct description *out)
-{
-	const bool may_wait = begin_wait(c);
-	const char *busy = c->reason;
-	const enum gw_provider_step step =
-	    look(c, token, world_mono_us(c->world), may_wait, out);
-	enum gw_oauth_result result = GW_OAUTH_OK;
-
-	if (step == GW_PROVIDER_GIVE_UP ||
-	    (step == GW_PROVIDER_WAIT && !may_wait)) {
-		c->reason = may_wait ? c->reason : busy;
-		result = c->reason ? GW_OAUTH_UNAVAILABLE : GW_OAUTH_REFUSED;
-	} else if (step != GW_PROVIDER_USE) {
-		result = await(c, token, step, out);
-	}
-	if (may_wait)
-		end_wait(c);
-	return result;
 }
 
 enum gw_oauth_result
@@ -344,18 +374,23 @@ gw_oauth_verify(struct gw_oauth_call *c, struct str text, const char **identity)
 	enum gw_oauth_result result;
 	struct gw_jwt token;
 	struct str claims;
+	const char *why;
 
 	if ((c->reason = gw_jwt_open(c->arena, text, &token)))
 		return GW_OAUTH_REFUSED;
-	result = find(c, &token, &provider);
+	result = find(c, &token, LOOK, &provider);
 	if (result == GW_OAUTH_UNAVAILABLE)
 		return result;
 	if (result != GW_OAUTH_OK)
 		provider.keys.n = 0;
-	c->reason = gw_jwt_verify(c->arena, &token, provider.keys, &claims);
-	if (!c->reason)
-		c->reason = gw_jwt_check_claims(c->arena, c->rule, claims,
-		    world_wall_us(c->world), identity);
+	why = gw_jwt_verify(c->arena, &token, provider.keys, &claims);
+	/* The provider may have replaced a key without giving it a new id. */
+	if (why && provider.keys.n &&
+	    find(c, &token, LOOK_FOR_NEWER, &provider) == GW_OAUTH_OK)
+		why = gw_jwt_verify(c->arena, &token, provider.keys, &claims);
+	c->reason = why ? why
+			: gw_jwt_check_claims(c->arena, c->rule, claims,
+			      world_wall_us(c->world), identity);
 	return c->reason ? GW_OAUTH_REFUSED : GW_OAUTH_OK;
 }
 
@@ -364,7 +399,7 @@ gw_oauth_verify(struct gw_oauth_call *c, struct str text, const char **identity)
 static enum gw_oauth_result
 find_endpoints(struct gw_oauth_call *c, struct description *out)
 {
-	const enum gw_oauth_result result = find(c, NULL, out);
+	const enum gw_oauth_result result = find(c, NULL, LOOK, out);
 
 	if (result == GW_OAUTH_REFUSED)
 		c->reason = "the provider names no endpoints with https";
@@ -412,8 +447,12 @@ gw_oauth_redeem(
 	struct arena *a;
 	struct buf form;
 
-	if (find_endpoints(c, &provider) || !begin_wait(c))
+	if (find_endpoints(c, &provider))
 		return GW_OAUTH_UNAVAILABLE;
+	if (!begin_wait(c, &waiting_exchanges)) {
+		c->reason = "too many requests are waiting for the provider";
+		return GW_OAUTH_UNAVAILABLE;
+	}
 	a = arena_new(NULL, "exchange of a code");
 	buf_init(&form, a);
 	gw_form_put(&form, "grant_type", STR("authorization_code"));
@@ -432,7 +471,7 @@ gw_oauth_redeem(
 	result = blocking_run(c->world, c->arena,
 	    (struct blocking_call){a, x->request.url, exchange_ev, x},
 	    c->deadline_us);
-	end_wait(c);
+	waiting_exchanges -= c->http;
 	if (result != BLOCKING_DONE) {
 		c->reason = "the provider has not answered in time";
 		return GW_OAUTH_UNAVAILABLE;

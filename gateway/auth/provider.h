@@ -43,6 +43,7 @@ struct gw_provider_times {
 	uint64_t fetched_us;    /* the start of the last success; 0: none */
 	uint64_t next_us;       /* no fetch starts before */
 	uint64_t busy_until_us; /* a fetch is running, unless this has passed */
+	uint64_t awaited_until_us; /* logins wait for a refresh */
 };
 enum gw_provider_step {
 	GW_PROVIDER_USE,

@@ -17,6 +17,10 @@
 #define SECOND_US UINT64_C(1000000)
 /* An older due time gives no run, unless it has been waiting in this term. */
 #define LATE_MAX_US (300 * SECOND_US)
+/* A drain waits so long for the last run to end. Then it starts runs again, or
+ * their times would be too old for the successor. */
+#define DRAIN_US (60 * SECOND_US)
+#define OPEN     "status IN ('starting', 'connecting', 'sending', 'running')"
 /* Keeps the list of jobs within the limit of gw_client_query. */
 #define JOBS_MAX  100000u
 #define BREATH_US 2000u
@@ -43,6 +47,7 @@ struct launcher {
 	struct gw_settings *settings; /* of a session without defaults */
 	uint64_t catalog_version;     /* by which `extension` was found */
 	uint32_t extension, database; /* 0: there is none */
+	uint32_t ignored;   /* an extension that has been logged as such */
 	uint64_t paused_us; /* when cron.launch_active_jobs was last off */
 
 	/* Of the current term. */
@@ -54,6 +59,9 @@ struct launcher {
 	uint64_t listed_us; /* when the last one was requested */
 	int64_t running;
 	bool failing;
+	uint64_t serving_us; /* when the gateway last was not draining */
+	uint64_t breath_us;  /* when a long loop yields */
+	const char *orphans; /* the open runs of earlier terms, or NULL */
 };
 
 static uint64_t
@@ -70,7 +78,8 @@ is_on(const struct launcher *l, const char *name)
 	return strcmp(gw_setting_get(l->settings, name), "on") == 0;
 }
 
-/* An extension from a user's files may have the same name. */
+/* An extension from a user's files may have the same name. An ordinary role
+ * that owns the tables could run commands as any role. */
 static bool
 is_bundled(const struct cl_catalog *c, const struct cl_object *extension)
 {
@@ -84,7 +93,7 @@ is_bundled(const struct cl_catalog *c, const struct cl_object *extension)
 }
 
 static void
-find_extension(struct launcher *l, const struct cl_catalog *c)
+find_extension(struct launcher *l, struct arena *a, const struct cl_catalog *c)
 {
 	const struct cl_object *db = cl_find_name(c, CL_DATABASE, 0,
 	    str_c(gw_setting_get(l->settings, "cron.database_name")));
@@ -93,8 +102,18 @@ find_extension(struct launcher *l, const struct cl_catalog *c)
 
 	l->catalog_version = cl_catalog_version(c);
 	l->database = db ? db->id : 0;
-	l->extension =
-	    o && !cl_catalog_is_mirror(c) && is_bundled(c, o) ? o->id : 0;
+	l->extension = o && !cl_catalog_is_mirror(c) ? o->id : 0;
+	if (!l->extension || is_bundled(c, o)) {
+		l->ignored = 0;
+		return;
+	}
+	if (l->ignored != l->extension)
+		gw_cron_log_error(&l->shared, 0,
+		    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+			"no job runs, because the extension pg_cron is not the "
+			"bundled one, or no superuser owns its functions"));
+	l->ignored = l->extension;
+	l->extension = 0;
 }
 
 static void
@@ -120,12 +139,25 @@ follow_changes(struct launcher *l, struct arena *a)
 	}
 	c = gw_view_now(w->view, w);
 	if (cl_catalog_version(c) != l->catalog_version)
-		find_extension(l, c);
+		find_extension(l, a, c);
 	if (!is_on(l, "cron.launch_active_jobs"))
 		l->paused_us = now_us(l);
+	if (!w->draining)
+		l->serving_us = world_mono_us(w->world);
 }
 
 /* ---- due times ---- */
+
+static void
+breathe(struct launcher *l)
+{
+	struct world *w = l->shared.worker->world;
+
+	if (world_mono_us(w) < l->breath_us)
+		return;
+	fiber_yield(w);
+	l->breath_us = world_mono_us(w) + BREATH_US;
+}
 
 static uint64_t
 later(uint64_t x, uint64_t y)
@@ -145,11 +177,15 @@ look_ahead(const struct launcher *l, struct job *j, uint64_t from_us)
 static void
 note_due_times(struct launcher *l, struct job *j)
 {
+	const uint64_t until_us = now_us(l);
+	const uint64_t from_us =
+	    until_us -
+	    (j->times.every_s ? j->times.every_s * SECOND_US : LATE_MAX_US);
 	const bool was_due = j->due_us;
 
-	if (j->next_us < now_us(l) - LATE_MAX_US)
-		look_ahead(l, j, j->next_us);
-	while (j->next_us <= now_us(l)) {
+	if (j->next_us <= from_us)
+		look_ahead(l, j, from_us);
+	while (j->next_us <= until_us) {
 		j->due_us = j->next_us;
 		look_ahead(l, j, j->due_us);
 	}
@@ -256,10 +292,8 @@ query(struct launcher *l, struct arena *a, const char *sql,
 static struct err *
 read_jobs(struct launcher *l, struct arena *a)
 {
-	struct world *w = l->shared.worker->world;
 	struct gw_client_rows rows = {.width = 3};
 	const uint64_t asked_us = now_us(l);
-	uint64_t breath_us;
 
 	if (is_on(l, "cron.launch_active_jobs"))
 		TRY(query(l, a,
@@ -272,13 +306,9 @@ read_jobs(struct launcher *l, struct arena *a)
 			CRON_JOB_TEXT_MAX, JOBS_MAX),
 		    &rows));
 	l->lists++;
-	breath_us = world_mono_us(w) + BREATH_US;
 	for (uint32_t i = 0; i < rows.n; i++) {
 		note_job(l, a, rows.values + (size_t)i * rows.width);
-		if (world_mono_us(w) < breath_us)
-			continue;
-		fiber_yield(w);
-		breath_us = world_mono_us(w) + BREATH_US;
+		breathe(l);
 	}
 	l->listed_us = asked_us;
 	drop_unlisted(l, a);
@@ -304,13 +334,15 @@ run_ended(struct gw_cron_launch *shared, int64_t id)
 static void
 start_queued(struct launcher *l)
 {
+	const struct gw_worker *w = l->shared.worker;
 	int64_t limit = 0;
 
 	(void)str_i64(
 	    str_c(gw_setting_get(l->settings, "cron.max_running_jobs")),
 	    &limit);
-	while (l->running < limit && !list_empty(&l->queue) &&
-	       !l->shared.worker->draining) {
+	if (w->draining && world_mono_us(w->world) < l->serving_us + DRAIN_US)
+		return;
+	while (l->running < limit && !list_empty(&l->queue)) {
 		struct job *j =
 		    LIST_ENTRY(list_pop(&l->queue), struct job, link);
 
@@ -331,8 +363,46 @@ report(struct launcher *l, const struct err *e)
 	l->failing = e != NULL;
 }
 
-/* The runs of earlier terms may have committed, so none is repeated. They can
- * add no row once the new term is stored. */
+static struct err *
+find_orphans(struct launcher *l, struct arena *a, const char *condition)
+{
+	struct gw_client_rows list = {.width = 1};
+
+	TRY(query(l, a,
+	    arena_printf(a,
+		"SELECT 'runid IN (' || string_agg(runid::text, ',') || ')' "
+		"FROM "
+		"(SELECT runid FROM cron.job_run_details WHERE " OPEN
+		" AND %s LIMIT %u) open HAVING count(*) > 0",
+		condition, JOBS_MAX),
+	    &list));
+	if (!list.n)
+		l->orphans = NULL;
+	else if (!l->orphans)
+		l->orphans = arena_cstr(l->shared.arena, list.values[0]);
+	return NULL;
+}
+
+/* These runs may have committed, so none is repeated. A locked row must not
+ * hold up the jobs, and waits for the next pass. */
+static struct err *
+end_orphans(struct launcher *l, struct arena *a)
+{
+	if (!l->orphans)
+		return NULL;
+	TRY(query(l, a,
+	    arena_printf(a,
+		"UPDATE cron.job_run_details SET status = 'failed', "
+		"return_message "
+		"= 'server restarted', end_time = greatest(start_time, now()) "
+		"WHERE runid IN (SELECT runid FROM cron.job_run_details "
+		"WHERE " OPEN " AND %s FOR UPDATE SKIP LOCKED)",
+		l->orphans),
+	    NULL));
+	return find_orphans(l, a, l->orphans);
+}
+
+/* Earlier terms can add no run once the new one is stored. */
 static struct err *
 begin_term(struct launcher *l, struct arena *a)
 {
@@ -350,13 +420,8 @@ begin_term(struct launcher *l, struct arena *a)
 	e = gw_client_query(session, a, "BEGIN; COMMIT", NULL);
 	gw_client_close(session);
 	TRY(e);
-	if (mutate("cron_open_runs_kept"))
-		return NULL;
-	return query(l, a,
-	    "UPDATE cron.job_run_details SET status = 'failed', return_message "
-	    "= 'server restarted', end_time = greatest(start_time, now()) "
-	    "WHERE status IN ('starting', 'connecting', 'sending', 'running')",
-	    NULL);
+	return mutate("cron_open_runs_kept") ? NULL
+					     : find_orphans(l, a, "true");
 }
 
 static bool
@@ -384,8 +449,13 @@ launch(struct launcher *l, struct arena *a)
 		if (second != now_us(l) / SECOND_US) {
 			second = now_us(l) / SECOND_US;
 			report(l, read_jobs(l, a));
-			for (size_t at = 0; map_next(l->jobs, &at, &key, &job);)
+			for (size_t at = 0;
+			     map_next(l->jobs, &at, &key, &job);) {
 				note_due_times(l, job);
+				breathe(l);
+			}
+			l->shared.ending |=
+			    gw_term_has_ended(end_orphans(l, a));
 		}
 		if (!l->failing)
 			start_queued(l);
@@ -429,6 +499,7 @@ try_term(struct launcher *l, struct arena *a)
 		l->jobs = map_new(shared->arena);
 		list_init(&l->queue);
 		l->lists = 0;
+		l->orphans = NULL;
 		e = begin_term(l, a);
 		report(l, e);
 		if (!e)

@@ -10,9 +10,11 @@
 #include "sql/parse/redact.h"
 #include "sql/print/print.h"
 
-#define RETRY_US    1000000u
+#define RETRY_US 1000000u
+#define DRAIN_TRIES                                                            \
+	5u /* then a draining gateway leaves a step to its successor */
 #define MESSAGE_MAX 8192u /* bytes of return_message, and of a logged text */
-/* Seconds for which an ending launcher waits for a cancelled command. */
+/* Seconds that a command has to obey a cancel, and then a termination. */
 #define CANCEL_PATIENCE 3u
 #define SOURCE          STR(" kind=cron")
 
@@ -24,7 +26,7 @@ struct gw_cron_run {
 	struct gw_term term; /* with the claim of the due time */
 	bool logged;         /* in cron.job_run_details */
 	bool cancelled;
-	unsigned waits; /* since the launcher began to end */
+	unsigned waits; /* since then */
 
 	/* A new attempt at the claim reads the job again, unless an earlier
 	 * attempt may yet commit. */
@@ -139,6 +141,9 @@ gw_cron_connect(struct gw_cron_launch *l, struct arena *a,
 	e = gw_client_open_launcher(*out, a,
 	    arena_str(a, cl_catalog_role(c, CL_ROLE_POSTGRES)->name),
 	    arena_str(a, db->u.database.name), term);
+	/* A role can lock the rows of its own runs. */
+	if (!e)
+		e = gw_client_query(*out, a, "SET lock_timeout = '1s'", NULL);
 	if (e) {
 		gw_client_close(*out);
 		*out = NULL;
@@ -169,6 +174,8 @@ may_retry(struct gw_cron_run *r, const struct err *e, unsigned tries)
 	if (!tries)
 		gw_cron_log_error(l, r->job, e);
 	l->ending |= gw_term_has_ended(e);
+	if (l->worker->draining && tries >= DRAIN_TRIES)
+		return false;
 	if (!l->ending && !gw_worker_stopping(l->worker))
 		(void)fiber_sleep(w, world_mono_us(w) + RETRY_US);
 	return !l->ending && !gw_worker_stopping(l->worker);
@@ -188,15 +195,32 @@ name_claim(struct gw_term *t, int64_t job, uint64_t due_us)
 		t->claim[8 + i] = (uint8_t)((uint64_t)job >> (56 - 8 * i));
 }
 
+/* Runs one statement in a session of its own. */
+static struct err *
+run_apart(struct gw_cron_run *r, struct arena *a, const char *sql)
+{
+	struct gw_client *books;
+	struct err *e;
+
+	TRY(gw_cron_connect(r->launch, a, &r->launch->term, &books));
+	e = gw_client_query(books, a, sql, NULL);
+	gw_client_close(books);
+	return e;
+}
+
+/* A routine can catch a cancel. */
 static struct err *
 keep_cancelling(void *run, struct arena *a)
 {
 	struct gw_cron_run *r = run;
 
-	if (r->cancelled && r->pid)
-		gw_cancel_request(
-		    r->launch->worker, r->pid, r->session->secret);
-	if (r->launch->ending && ++r->waits > CANCEL_PATIENCE)
+	if (!r->cancelled)
+		return NULL;
+	gw_cron_run_cancel(r);
+	if (++r->waits == CANCEL_PATIENCE && r->pid)
+		(void)run_apart(r, a,
+		    arena_printf(a, "SELECT pg_terminate_backend(%u)", r->pid));
+	if (r->launch->ending && r->waits > 2 * CANCEL_PATIENCE)
 		return ERR(a, ERRCODE_ADMIN_SHUTDOWN, "server restarted");
 	return NULL;
 }
@@ -324,9 +348,7 @@ claim(struct gw_cron_run *r, struct arena *a)
 {
 	bool own = false;
 
-	for (unsigned tries = 0;
-	     r->in_doubt || !(r->cancelled || r->launch->worker->draining);
-	     tries++) {
+	for (unsigned tries = 0; r->in_doubt || !r->cancelled; tries++) {
 		struct err *e = try_claim(r, a, &own);
 
 		if (!e || !may_retry(r, e, tries))
@@ -475,13 +497,8 @@ static void
 record(struct gw_cron_run *r, struct arena *a, const char *sql)
 {
 	for (unsigned tries = 0;; tries++) {
-		struct gw_client *books;
-		struct err *e =
-		    gw_cron_connect(r->launch, a, &r->launch->term, &books);
+		struct err *e = run_apart(r, a, sql);
 
-		if (!e)
-			e = gw_client_query(books, a, sql, NULL);
-		gw_client_close(books);
 		if (!e || !may_retry(r, e, tries))
 			return;
 		arena_reset(a);

@@ -298,6 +298,7 @@ open_package(struct job *j, const char *name, struct gw_package **out)
 			arena_printf(a, BUNDLED_SOURCE "/%s.control", name),
 			&text))
 			continue;
+		p->bundled = str_eq(home, STR(BUNDLED));
 		p->directory = script_directory(a, home, p->control.directory);
 		return read_versions(j, p);
 	}

@@ -14,6 +14,7 @@ struct gw_stmt;
 struct gw_package {
 	const char *name;
 	const char *directory; /* of its scripts and secondary control files */
+	bool bundled;          /* its files are compiled in */
 	struct gw_control control;
 	struct gw_versions versions;
 };

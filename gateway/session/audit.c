@@ -8,8 +8,12 @@
 #include "gateway/routine/event.h"
 #include "gateway/session/audit_line.h"
 #include "gateway/session/login.h"
+#include "gateway/settings/program_options.h"
+#include "gateway/settings/settings_base.h"
 #include "gateway/system/objects.h"
+#include "gateway/worker/options.h"
 #include "sql/access/need.h"
+#include "sql/ast/ast_define.h"
 #include "sql/ast/event_tag.h"
 #include "sql/bind/system.h"
 
@@ -28,11 +32,13 @@ struct gw_audit_role {
 
 /* ---- what is chosen ---- */
 
-/* The product's own sessions only repeat or maintain what has been audited. */
+/* The product's own sessions only repeat or maintain what has been audited. The
+ * routines that they run belong to users. */
 static bool
 is_exempt(const struct gw_session *s)
 {
-	return !s->login || s->login->applies || s->login->launches;
+	return !s->login || (s->login->applies && !s->nesting.routine) ||
+	       s->login->launches;
 }
 
 static unsigned
@@ -62,25 +68,74 @@ gw_audits_queries(const struct gw_session *s)
 	return classes_of(s) & OF_QUERIES || has_roles(s);
 }
 
-void
-gw_audit_visit(struct gw_session *s, struct arena *a, uint32_t database)
+/* The value that a session of this login would start with in the database. */
+static struct str
+value_in(
+    struct gw_session *s, struct arena *a, uint32_t database, const char *name)
 {
-	struct gw_audit_role *r = s->login->visited_audit_roles;
-	struct str role = gw_login_default(s, a, database, "pgaudit.role");
-	unsigned classes;
+	struct str value = gw_login_default(s, a, database, name);
+	const struct gw_base_value *base;
+	uint32_t n = 0;
 
+	if (value.p)
+		return value;
+	base = gw_base_values(s->w, a, database, &n);
+	while (n && !str_ieq(str_c(base[n - 1].name), str_c(name)))
+		n--;
+	return n ? str_c(base[n - 1].value) : STR("");
+}
+
+/* Reads the database's settings again only after they may have changed. */
+static void
+add_database(struct gw_session *s, struct arena *a, uint32_t database)
+{
+	const uint64_t version =
+	    gw_catalog_version(s->w->catalog) + gw_options_refresh(s->w) + 1;
+	struct gw_login *l = s->login;
+	struct gw_audit_role *r = l->visited_audit_roles;
+	unsigned classes;
+	struct str role;
+	uint64_t *seen;
+
+	if (!l->audit_visits)
+		l->audit_visits = map_new(s->arena);
+	if (!(seen = map_get(l->audit_visits, MAP_KEY(&database))))
+		map_put(l->audit_visits, MAP_KEY(&database),
+		    seen = NEW(s->arena, uint64_t));
+	if (*seen == version)
+		return;
+	*seen = version;
 	if (gw_audit_classes(
-		arena_cstr(a, gw_login_default(s, a, database, "pgaudit.log")),
+		arena_cstr(a, value_in(s, a, database, "pgaudit.log")),
 		&classes))
-		s->login->visited_audit_classes |= classes;
+		l->visited_audit_classes |= classes;
+	role = value_in(s, a, database, "pgaudit.role");
 	while (r && !str_eq(r->name, role))
 		r = r->next;
 	if (r || !role.len)
 		return;
 	r = NEW(s->arena, struct gw_audit_role);
 	*r = (struct gw_audit_role){
-	    s->login->visited_audit_roles, arena_str(s->arena, role)};
-	s->login->visited_audit_roles = r;
+	    l->visited_audit_roles, arena_str(s->arena, role)};
+	l->visited_audit_roles = r;
+}
+
+/* A view or a routine reaches another database without its name. */
+static void
+add_databases(struct gw_portal *p, const struct sql_need *needs)
+{
+	const struct cl_catalog *c = p->env.catalog;
+	struct gw_session *s = p->session;
+
+	for (const struct sql_need *n = needs; n && s->login; n = n->next) {
+		const struct cl_object *o =
+		    n->system ? NULL : cl_find(c, n->kind, n->id);
+		const uint32_t database = o ? cl_object_database(c, o) : 0;
+
+		if (database && database != s->database &&
+		    !cl_id_is_temp(n->id))
+			add_database(s, p->arena, database);
+	}
 }
 
 /* ---- classes ---- */
@@ -341,7 +396,18 @@ put_relations(struct gw_audited *x, const struct cl_catalog *c,
 
 /* ---- statements ---- */
 
-/* A command that commits by itself needs its line first. */
+/* Such a command needs its line first. In a block, ALTER TABLE would keep
+ * writers out during a rewrite, and it changes a placement at once. */
+static bool
+commits_by_itself(const struct sql_stmt *stmt)
+{
+	return stmt->kind == SQL_STMT_ALTER_TABLE ||
+	       (stmt->kind == SQL_STMT_DEFINE &&
+		   stmt->u.define->kind == SQL_DEF_SUBSCRIPTION) ||
+	       gw_txn_runs_alone(stmt) || gw_txn_changes_cluster(stmt) ||
+	       gw_txn_ddl_manner(stmt, true) == GW_DDL_CONCURRENT;
+}
+
 bool
 gw_audit_wants_objects(const struct gw_portal *p)
 {
@@ -350,20 +416,65 @@ gw_audit_wants_objects(const struct gw_portal *p)
 	return classes_of(p->session) & (GW_AUDIT_DDL | GW_AUDIT_ROLE) &
 		   class_of(stmt) &&
 	       gw_utility_writes(stmt) && sql_fires_events(stmt) &&
-	       !gw_txn_runs_alone(stmt) && !gw_txn_changes_cluster(stmt) &&
-	       gw_txn_ddl_manner(stmt, false) != GW_DDL_CONCURRENT &&
-	       !p->session->atomic && gw_pending_possible(&p->stmt);
+	       !commits_by_itself(stmt) && !p->session->atomic &&
+	       gw_pending_possible(&p->stmt);
 }
 
 static bool
-has_own_line(const struct gw_portal *p)
+is_chosen_command(const struct gw_portal *p)
 {
 	const struct sql_stmt *stmt = p->st->stmt;
 
-	return p->session->nesting.portal == p && stmt->text.len &&
-	       stmt->kind != SQL_STMT_COPY &&
-	       classes_of(p->session) & class_of(stmt) &&
-	       !gw_audit_wants_objects(p);
+	return p->plan->prepared->utility && p->session->nesting.portal == p &&
+	       stmt->text.len && stmt->kind != SQL_STMT_COPY &&
+	       classes_of(p->session) & class_of(stmt);
+}
+
+static struct err *
+put_command(struct gw_portal *p, struct arena *a, bool names_table)
+{
+	const struct sql_stmt *stmt = p->st->stmt;
+	struct gw_audit_line line = {
+	    .class = class_of(stmt), .command = sql_tag(stmt)};
+	struct gw_audited x = audited(p, arena_new(p->arena, "audit"));
+	const struct cl_object *o = NULL;
+	struct cl_securable table;
+
+	if (names_table && stmt->kind == SQL_STMT_ALTER_TABLE &&
+	    !sql_find_relation(
+		x.arena, &p->env, &stmt->u.alter_table.table, &o) &&
+	    cl_securable_of(p->env.catalog, o, &table)) {
+		line.type = upper(x.arena, str_c(table.what));
+		line.name = name_of(
+		    &x, p->env.catalog, cl_object_parent_id(o), table.name);
+	}
+	return finish(&x, a, gw_audit_write(&x, line));
+}
+
+struct err *
+gw_audit_visit(struct gw_session *s, struct arena *a, uint32_t database)
+{
+	struct gw_portal *p = s->nesting.portal;
+	const bool lacks_line =
+	    p && p->run->opened && s->stmt && !is_chosen_command(p);
+
+	add_database(s, a, database);
+	return lacks_line && is_chosen_command(p) ? put_command(p, a, false)
+						  : NULL;
+}
+
+static struct err *
+put_query(struct gw_portal *p, const struct sql_prepared *query,
+    struct gw_audit_line own)
+{
+	const struct gw_portal *running = p->session->nesting.portal;
+	struct gw_audited x = audited(p, arena_new(p->arena, "audit"));
+
+	/* A cursor's rows are fetched by later statements. */
+	x.counts_rows = running && (running == p || running->inner == p);
+	return finish(&x, p->arena,
+	    put_relations(
+		&x, p->env.catalog, query->needs, own, p->plan->reads_catalog));
 }
 
 struct err *
@@ -371,25 +482,31 @@ gw_audit_open(struct gw_portal *p)
 {
 	const struct sql_prepared *pr = p->plan->prepared;
 	const struct sql_stmt *stmt = p->st->stmt;
-	struct gw_session *s = p->session;
-	struct gw_audit_line own;
-	struct gw_audited x;
+	const struct gw_session *s = p->session;
 
+	add_databases(p, pr->needs);
 	if (!classes_of(s) && !has_roles(s))
 		return NULL;
-	if (pr->utility
-		? !has_own_line(p)
-		: !gw_audits_queries(s) && stmt->kind != SQL_STMT_EXPLAIN)
-		return NULL;
-	x = audited(p, arena_new(p->arena, "audit"));
-	own = (struct gw_audit_line){
-	    .class = class_of(stmt), .command = sql_tag(stmt)};
 	if (pr->utility)
-		return finish(&x, p->arena, gw_audit_write(&x, own));
-	x.counts_rows = true;
-	return finish(&x, p->arena,
-	    put_relations(
-		&x, p->plan->catalog, pr->needs, own, p->plan->reads_catalog));
+		return is_chosen_command(p) && !gw_audit_wants_objects(p)
+			   ? put_command(p, p->arena, true)
+			   : NULL;
+	if (!gw_audits_queries(s) && stmt->kind != SQL_STMT_EXPLAIN)
+		return NULL;
+	return put_query(p, pr,
+	    (struct gw_audit_line){
+		.class = class_of(stmt), .command = sql_tag(stmt)});
+}
+
+struct err *
+gw_audit_query(struct gw_portal *p, const struct sql_prepared *query)
+{
+	add_databases(p, query->needs);
+	if (!gw_audits_queries(p->session))
+		return NULL;
+	return put_query(p, query,
+	    (struct gw_audit_line){
+		.class = GW_AUDIT_READ, .command = "SELECT"});
 }
 
 struct err *

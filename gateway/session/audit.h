@@ -19,6 +19,9 @@ struct err *gw_audit_open(struct gw_portal *p);
 bool gw_audit_wants_objects(const struct gw_portal *p);
 /* p->env has the catalog after the command, and the journal is sorted. */
 struct err *gw_audit_objects(struct gw_portal *p, const struct gw_journal *j);
+/* The command is about to run a query without a portal of its own. */
+struct err *gw_audit_query(
+    struct gw_portal *p, const struct sql_prepared *query);
 /* COPY FROM is about to fill these columns. */
 struct err *gw_audit_copy(struct gw_portal *p, const struct cl_table *t,
     const uint32_t *columns, uint32_t n);
@@ -32,7 +35,8 @@ struct err *gw_audit_replication(
 /* Whether queries and calls may get lines, so that they must run only once. */
 bool gw_audits_queries(const struct gw_session *s);
 /* From now on the session also has the lines that a session of that database
- * would have. */
-void gw_audit_visit(struct gw_session *s, struct arena *a, uint32_t database);
+ * would have. That includes the line of a command that is running. */
+struct err *gw_audit_visit(
+    struct gw_session *s, struct arena *a, uint32_t database);
 
 #endif

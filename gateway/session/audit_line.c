@@ -32,7 +32,8 @@ struct gw_audit_state {
 	/* The rest is of the client's running statement. */
 	struct arena *arena; /* NULL before its first line */
 	uint64_t substatements;
-	uint64_t *written; /* hashes of the lines */
+	bool judged, sensitive; /* see is_tainted */
+	uint64_t *written;      /* hashes of the lines */
 	uint32_t n_written, written_cap;
 	struct map *undone; /* how many lines have each hash */
 	struct delayed *delayed;
@@ -347,12 +348,32 @@ put_parameters(struct buf *list, const struct gw_portal *p)
 	return sensitive;
 }
 
+/* A routine can pass a secret of the client's statement on to its own. */
+static bool
+is_tainted(const struct gw_audited *x)
+{
+	struct gw_session *s = x->session;
+	struct gw_audit_state *st = s->login->audit;
+	const struct gw_portal *top = s->nesting.portal;
+
+	if (!top || !s->nesting.routine)
+		return false;
+	while (top->run->outer)
+		top = top->run->outer;
+	if (!st->judged)
+		st->sensitive =
+		    gw_log_is_sensitive(s, x->arena, top->st->stmt->text);
+	st->judged = true;
+	return st->sensitive;
+}
+
 /* Sets x->shown, and logs an encrypted copy of what that hides. */
 static struct err *
 describe(struct gw_audited *x)
 {
 	struct gw_session *s = x->session;
 	const bool has_list = is_on(s, "pgaudit.log_parameter");
+	const bool tainted = is_tainted(x);
 	struct gw_masked text = {STR(NOT_LOGGED), STR("")};
 	struct buf shown, list, hidden;
 	bool hides_list = false;
@@ -363,9 +384,10 @@ describe(struct gw_audited *x)
 		hides_list = put_parameters(&list, x->bound);
 	if (is_on(s, "pgaudit.log_statement"))
 		text = gw_log_mask(s, x->arena,
-		    x->portal ? x->portal->st->stmt : NULL, x->text);
+		    x->portal ? x->portal->st->stmt : NULL, x->text, tainted);
 	hides_list = list.len && !is_on(s, "skaidb.log_secrets") &&
-		     (hides_list || gw_log_is_sensitive(s, x->arena, x->text));
+		     (hides_list || tainted ||
+			 gw_log_is_sensitive(s, x->arena, x->text));
 	put_field(&shown, text.shown);
 	buf_u8(&shown, ',');
 	put_field(&shown, !has_list                        ? STR(NOT_LOGGED)

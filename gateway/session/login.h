@@ -48,16 +48,17 @@ struct gw_login {
 	 * which may be NULL. */
 	unsigned visited_audit_classes;
 	struct gw_audit_role *visited_audit_roles;
+	struct map *audit_visits; /* may be NULL */
 	struct gw_audit_state *audit;
 	bool fatal_logged; /* failure_log.c has the error that ends it */
 };
 
-/* The admin API must be able to end a drain, and the launcher to record the
- * end of a job. */
+/* The admin API must be able to end a drain, and the launcher of pg_cron ends
+ * its sessions itself. */
 static inline bool
 gw_login_outlasts_drain(const struct gw_login *l)
 {
-	return l->http || l->launches;
+	return l->http || l->term.use != GW_TERM_NONE;
 }
 
 /* ---- session_auth.c ---- */
@@ -94,7 +95,7 @@ struct err *gw_login_use(
  * session's database and role. The startup packet's values come after these. */
 void gw_settings_login(struct gw_session *s);
 /* Returns the stored default that a session of this login would have in the
- * database, or an empty text. */
+ * database, or STR_NONE. */
 struct str gw_login_default(const struct gw_session *s, struct arena *a,
     uint32_t database, const char *name);
 /* Between transactions: takes up changes of ALTER SYSTEM and of the options. */

@@ -6,6 +6,7 @@
  * of all gateways. Of two candidates, only the later one counts the other. */
 #include "cluster/roles.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/audit.h"
 #include "gateway/session/login.h"
 #include "gateway/session/statement_log.h"
 #include "gateway/worker/access.h"
@@ -195,6 +196,7 @@ gw_login_may_visit(void *session, struct arena *a, const struct cl_database *db)
 
 	TRY(gw_login_recheck(s, a, db->name));
 	gw_log_visit(s, a, db->id);
+	TRY(gw_audit_visit(s, a, db->id));
 	return check_open(a, db);
 }
 
@@ -207,6 +209,8 @@ gw_login_use(struct gw_session *s, struct arena *a, struct str database)
 
 	TRY(gw_login_recheck(s, a, database));
 	e = gw_login_enter(s, a, database);
+	if (!e)
+		e = gw_audit_visit(s, a, s->database);
 	if (e) {
 		s->database = before;
 		(void)gw_auth_enter(

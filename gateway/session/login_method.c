@@ -444,7 +444,7 @@ name_provider(struct gw_session *s)
 	buf_init(&json, s->login->arena);
 	buf_str(&json,
 	    STR("{\"status\":\"invalid_token\",\"openid-configuration\":"));
-	http_json_string(&json, str_c(rule->discovery));
+	http_json_string(&json, str_c(rule->advertised));
 	buf_str(&json, STR(",\"scope\":"));
 	http_json_string(&json, str_c(rule->values[GW_OAUTH_SCOPE]));
 	buf_u8(&json, '}');

@@ -152,7 +152,7 @@ gw_login_default(const struct gw_session *s, struct arena *a, uint32_t database,
 	const uint32_t role = gw_identity_login_role(s);
 	const struct gw_defaults_key keys[] = {
 	    {database, 0}, {0, role}, {database, role}};
-	struct str list, key, value, found = STR("");
+	struct str list, key, value, found = STR_NONE;
 
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
 		for (list = gw_defaults_of(a, gw_worker_catalog(s->w), keys[i]);

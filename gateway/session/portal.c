@@ -555,12 +555,16 @@ names_xmin(const struct sql_prepared *pr)
 /* Routines may run after the statement's last write. Only a block's commit can
  * require a term, or follow an audit line with the number of rows. */
 static bool
-needs_block(const struct gw_session *s, const struct sql_prepared *pr)
+needs_block(const struct gw_portal *p, const struct sql_prepared *pr)
 {
+	const struct gw_session *s = p->session;
+	const bool has_term = s->login && s->login->term.use;
+
 	if (pr->triggers_run_sql || (pr->calls_routines && pr->indivisible))
 		return true;
-	return pr->writes && !pr->utility && s->login &&
-	       (s->login->term.use || gw_audit_mark(s).delayed);
+	if (pr->utility)
+		return has_term && p->st->stmt->kind == SQL_STMT_TRUNCATE;
+	return pr->writes && (has_term || gw_audit_mark(s).delayed);
 }
 
 static struct err *
@@ -594,7 +598,7 @@ open_once(struct gw_session *s, struct gw_portal *p)
 	TRY(gw_audit_open(p));
 	if (p->env.no_predictions)
 		pr = sql_without_predictions(p->arena, pr);
-	if (needs_block(s, pr))
+	if (needs_block(p, pr))
 		TRY(gw_nested_block(s, p->arena));
 	if (!pr->utility && pr->plan->nested.system_columns &&
 	    gw_txn_xid_is_due(s))

@@ -7,7 +7,6 @@
 #include "base/log_text.h"
 #include "base/utf8.h"
 #include "gateway/session/activity.h"
-#include "gateway/session/audit.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/log_cipher.h"
 #include "gateway/session/login.h"
@@ -295,12 +294,14 @@ log_rest(struct gw_session *s, struct str text, enum sql_text_kind kind,
 
 struct gw_masked
 gw_log_mask(struct gw_session *s, struct arena *a, const struct sql_stmt *stmt,
-    struct str text)
+    struct str text, bool tainted)
 {
-	struct whole w = {text, .kind = SQL_TEXT_SENSITIVE};
+	struct whole w = {
+	    text, .kind = tainted ? SQL_TEXT_DYNAMIC : SQL_TEXT_SENSITIVE};
 	struct buf hidden;
 
-	if (logs_secrets(s) || !gw_log_is_sensitive(s, a, text))
+	if (logs_secrets(s) || !(tainted ? masks_constants(text, w.kind)
+					 : gw_log_is_sensitive(s, a, text)))
 		return (struct gw_masked){text, STR("")};
 	buf_init(&w.shown, arena_new(NULL, "long log text"));
 	if (text.len > TEXT_MAX)
@@ -568,7 +569,6 @@ gw_log_visit(struct gw_session *s, struct arena *a, uint32_t database)
 	const enum gw_log_class wanted =
 	    class_named(gw_login_default(s, a, database, "log_statement"));
 
-	gw_audit_visit(s, a, database);
 	if (wanted > s->login->visited_log_class &&
 	    wanted > gw_settings_derived(s->settings)->log_statement) {
 		s->login->visited_log_class = (uint8_t)wanted;

@@ -50,12 +50,12 @@ bool gw_log_is_sensitive(
     const struct gw_session *s, struct arena *a, struct str text);
 /* Returns all of a valid text without its secrets. If that has masked anything,
  * `hidden` is what the log should keep encrypted. `stmt` has the text, or is
- * NULL. It can yield. */
+ * NULL. A `tainted` text may have the secret of another one. It can yield. */
 struct gw_masked {
 	struct str shown, hidden;
 };
 struct gw_masked gw_log_mask(struct gw_session *s, struct arena *a,
-    const struct sql_stmt *stmt, struct str text);
+    const struct sql_stmt *stmt, struct str text, bool tainted);
 /* Whether the parameter, such as log_min_messages, admits that level. */
 bool gw_log_admits(
     const struct gw_session *s, const char *parameter, const char *level);
@@ -70,7 +70,7 @@ struct err *gw_parse_dynamic(struct gw_session *s, struct arena *a,
 /* log_statement for an Execute or FunctionCall message. */
 void gw_log_execute(struct gw_portal *p);
 /* The session reaches another database, by USE or database.table. From now on
- * it logs and audits at least what a session of that database would. */
+ * it logs at least what a session of that database would. */
 void gw_log_visit(struct gw_session *s, struct arena *a, uint32_t database);
 /* Follows each query, and logs it again if such a visit has widened the log. */
 void gw_log_query_end(struct gw_session *s, struct str text,

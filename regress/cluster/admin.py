@@ -187,6 +187,7 @@ def every_route_is_described_and_needs_a_login():
         routes = re.findall(r'\{"(/\S+)", (true|false), "(\S*)"', f.read())
     equal({p for p, item in SPEC["paths"].items()
            if "security" not in item.get("get", {})}, {r[0] for r in routes})
+    without_login = {"/sign-in/start", "/sign-in/finish"}
     equal(s.ok("/openapi.json", login=None), SPEC)
     for path, post, arguments in routes:
         body = {} if post == "true" else None
@@ -195,6 +196,10 @@ def every_route_is_described_and_needs_a_login():
                  else resolve(item["requestBody"]["content"]["application/json"]
                               ["schema"])["properties"])
         equal(set(names), set(re.findall(r"\w+", arguments)), path)
+        equal(item.get("security") == [], path in without_login, path)
+        if path in without_login:
+            equal(s.status(path, body, login=None), 400, path)
+            continue
         r = s.ask(path, body, login=None)
         equal((r.status, r.getheader("WWW-Authenticate")[:5]), (401, "Basic"))
         s.fails(401, "28P01", path, body, login=("postgres", "wrong"))

@@ -16,6 +16,8 @@ from lib import Cluster, free_ports, main, program
 from authentication_lib import fails
 from claims import check, claim, equal, wait_for
 
+READ = "OBJECT READ SELECT TABLE public.staff"
+WRITE = "OBJECT WRITE UPDATE TABLE public.staff"
 cluster = admin = None
 
 
@@ -60,7 +62,8 @@ def before():
         admin("create extension pgaudit; create role auditor; create role clerk login")
     admin("""create table staff (id int primary key, name text, pay int);
         insert into staff select g, 'n', g from generate_series(1, 8) g;
-        grant all on staff to clerk; grant select (pay), update (pay) on staff to auditor""")
+        grant all on staff to clerk; grant select (pay), update (pay) on staff to
+        auditor""")
 
 
 def after():
@@ -78,7 +81,8 @@ def each_class_has_its_statements():
     for sql, lines in (
             ("select 1", ["READ SELECT"]),
             ("select from pg_class limit 1", []),
-            ("select from staff, staff b for update", ["READ SELECT TABLE public.staff"]),
+            ("select from staff, staff b for update",
+             ["READ SELECT TABLE public.staff"]),
             ("copy staff to stdout", ["READ SELECT TABLE public.staff"]),
             ("copy staff from stdin", ["WRITE INSERT TABLE public.staff"]),
             ("with d as (delete from staff where id = 9 returning 1) table d",
@@ -87,14 +91,16 @@ def each_class_has_its_statements():
              ["WRITE UPDATE TABLE public.staff", "MISC EXPLAIN"]),
             ('create view "a,b" as table staff', ['DDL CREATE VIEW VIEW public."a,b"']),
             ("alter table staff add x int", ["DDL ALTER TABLE TABLE public.staff"]),
-            ("create index on staff (x)", ["DDL CREATE INDEX INDEX public.staff_x_idx"]),
+            ("create index on staff (x)",
+             ["DDL CREATE INDEX INDEX public.staff_x_idx"]),
             ("drop index concurrently staff_x_idx", ["DDL DROP INDEX"]),
             ("create table c as select id from staff",
              ["READ SELECT TABLE public.staff", "DDL CREATE TABLE AS TABLE public.c"]),
             ("truncate c", ["WRITE TRUNCATE TABLE"]),
             ("drop table c", ["DDL DROP TABLE TABLE public.c"]),
             ("drop table if exists c", ["DDL DROP TABLE"]),
-            ("create function f(int) returns int language plpgsql as 'begin return $1; end'",
+            ("create function f(int) returns int language plpgsql as 'begin "
+             "return $1; end'",
              ["DDL CREATE FUNCTION FUNCTION public.f(integer)"]),
             ("select f(g) from generate_series(1, 3) g",
              ["READ SELECT", "FUNCTION EXECUTE FUNCTION public.f"]),
@@ -106,8 +112,7 @@ def each_class_has_its_statements():
             ("begin; declare c cursor for table staff; commit",
              ["MISC BEGIN", "MISC DECLARE CURSOR", "READ SELECT TABLE public.staff",
               "MISC COMMIT"])):
-        got = [line for line in s.brief(sql) if "INSERT TABLE public.c" not in line]
-        equal(got, ["SESSION " + line for line in lines], sql)
+        equal(s.brief(sql), ["SESSION " + line for line in lines], sql)
     admin("drop function f")
     equal(Session(log="read").brief("insert into staff select id + 20 from staff"),
           ["SESSION READ SELECT"])
@@ -119,20 +124,22 @@ def each_class_has_its_statements():
 @claim
 def an_object_line_follows_the_grants_of_the_role():
     s = Session(role="auditor")
-    admin("create view names as select name, pay from staff; grant select on staff to public")
-    read, write = "OBJECT READ SELECT TABLE public.staff", "OBJECT WRITE UPDATE TABLE public.staff"
+    admin("create view names as select name, pay from staff; grant select on "
+          "staff to public")
     for sql, lines in (("select name from staff where id = 1", []),
                        ("update staff set name = 'x'", []),
                        ("delete from staff where id = 8", []),
-                       ("select name from staff order by pay", [read]),
-                       ("select to_json(s) from staff s", [read]),
-                       ("select count(*) from staff", [read]),
-                       ("select pay from names", [read]),
-                       ("copy staff (pay) to stdout", [read]),
-                       ("update staff set name = pay", [write]),
-                       ("update staff set pay = 0 where id = 1", [write]),
-                       ("do 'begin for i in 1..40 loop update staff set pay = i where id = i;"
-                        " end loop; end'", [write] * 40)):
+                       ("select name from staff order by pay", [READ]),
+                       ("select to_json(s) from staff s", [READ]),
+                       ("select count(*) from staff", [READ]),
+                       ("select pay from names", [READ]),
+                       ("copy staff (pay) to stdout", [READ]),
+                       ("create temp table c as table staff; drop table c", [READ]),
+                       ("update staff set name = pay", [WRITE]),
+                       ("update staff set pay = 0 where id = 1", [WRITE]),
+                       ("do 'begin for i in 1..40 loop update staff set pay = i "
+                        "where id = i;"
+                        " end loop; end'", [WRITE] * 40)):
         for _ in range(3):
             equal(s.brief(sql), lines, sql)
 
@@ -147,10 +154,12 @@ def the_fields_follow_their_settings():
     check(line[7].endswith(sql), line)
     equal(line[1:3] + line[8:], ["2", "1", '"a,""b",<long param suppressed>,,z', "4"])
     first, second = s("insert into staff select id + 10 from staff where id < 4")
-    equal((first[8:], second[7:]), (["<none>", "3"], ["<previously logged>"] * 2 + ["3"]))
+    equal((first[8:], second[7:]),
+          (["<none>", "3"], ["<previously logged>"] * 2 + ["3"]))
     fails("division by zero", s, "select 1 / (pay - pay) as failing from staff")
     equal(len(logged("as failing")), 1)
-    equal(Session(log="read", log_statement="off")("select 1")[0][7:], ["<not logged>"] * 2)
+    equal(Session(log="read", log_statement="off")("select 1")[0][7:],
+          ["<not logged>"] * 2)
 
 
 @claim
@@ -159,6 +168,8 @@ def no_secret_is_logged_and_no_text_is_hidden():
     s("alter role clerk password 'quince-1'; select 'visible'")
     s("do $$ begin execute 'alter role clerk password ''quince-2'''; end $$")
     s("prepare p (text) as select 'password', $1; execute p ('quince-3')")
+    s("""do $$ declare password text = 'quince-4'; begin
+        execute format('select %L', password); perform md5(password); end $$""")
     equal(logged("quince"), [])
     check(logged("'visible'") and logged("event=encrypted_statement"), logged("clerk"))
     s("select '%s', 'the end'" % ("é" * 20000))
@@ -176,25 +187,28 @@ def a_restart_repeats_no_line():
         return {tuple(s.brief("update staff set pay = pay + 1 where id + 0 < 3"))
                 for _ in range(30)}
 
-    write, read = ("OBJECT %s TABLE public.staff" % x for x in ("WRITE UPDATE", "READ SELECT"))
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        equal(set.union(*pool.map(contend, (0, 1, 0, 1))), {(write,)})
-        admin("create trigger t before update on staff for each row execute function noted()")
-        equal(set.union(*pool.map(contend, (0, 1, 0, 1))), {(write, read, read)})
+        equal(set.union(*pool.map(contend, (0, 1, 0, 1))), {(WRITE,)})
+        admin("create trigger t before update on staff for each row execute "
+              "function noted()")
+        equal(set.union(*pool.map(contend, (0, 1, 0, 1))), {(WRITE, READ, READ)})
 
 
 @claim
 def a_role_cannot_end_its_audit():
     admin("alter role clerk set pgaudit.log = read")
     s = Session(user="clerk")
-    for sql in ("set pgaudit.log = none", "reset pgaudit.log", "set pgaudit.log_statement = off",
+    for sql in ("set pgaudit.log = none", "reset pgaudit.log",
+                "set pgaudit.log_statement = off",
                 "select set_config('pgaudit.log', '', true)",
-                "alter role clerk set pgaudit.log = none", "alter role clerk reset pgaudit.log"):
+                "alter role clerk set pgaudit.log = none",
+                "alter role clerk reset pgaudit.log"):
         fails("permission denied", s, sql)
     fails("permission denied", psycopg2.connect, host="127.0.0.1", port=cluster.port,
           user="clerk", dbname="postgres", options="-c pgaudit.log=none")
     s("""set skaidb.compatibility_level = 11; set pgaudit.log = none;
-        alter role clerk set pgaudit.log = none; alter role clerk reset all; reset all""")
+        alter role clerk set pgaudit.log = none; alter role clerk reset all;
+        reset all""")
     equal(sum("has no effect" in text for text in s.said), 2)
     for session in (s, Session(user="clerk")):
         equal(session("select 'still audited'"), [])
@@ -204,12 +218,24 @@ def a_role_cannot_end_its_audit():
 @claim
 def another_database_brings_its_audit_along():
     admin("create database vault")
-    admin("alter database vault set pgaudit.log = read")
+    admin("alter database vault set pgaudit.log = read, write")
     Session()("use vault; create table gold (n int); grant select on gold to clerk")
-    Session(user="clerk")("select 'by name' from vault.gold")
-    Session(user="clerk")("use vault; select 'by use' from gold")
-    Session(user="clerk")("select 'at home' from staff")
-    equal([len(logged(text)) for text in ("'by name'", "'by use'", "'at home'")], [1, 1, 0])
+    admin("""create view ore as table vault.gold; grant select on ore to clerk;
+        grant truncate on vault.gold to clerk""")
+    for sql, lines in (("select 'by name' from vault.gold", 1),
+                       ("use vault; select 'by use' from gold", 1),
+                       ("select 'by view' from ore", 1),
+                       ("truncate vault.gold", 1),
+                       ("select 'at home' from staff", 0)):
+        Session(user="clerk")(sql)
+        equal(len(logged(sql.split("; ")[-1])), lines, sql)
+    admin("alter database vault reset all")
+    admin("alter database postgres set pgaudit.log = none")
+    admin("alter system set pgaudit.log = read")
+    Session(user="clerk")("select 'by default' from ore")
+    admin("alter system reset pgaudit.log")
+    admin("alter database postgres reset all")
+    equal(len(logged("'by default'")), 1)
 
 
 @claim
@@ -219,9 +245,12 @@ def the_defaults_of_an_earlier_level_have_no_effect():
             alter role postgres in database postgres set pgaudit.role = 'x';
             alter role postgres set pgaudit.own = 'kept'""")
         old.query("alter system set pgaudit.log = ddl")
-        query = """select current_setting('pgaudit.log'), current_setting('pgaudit.role'),
-            current_setting('pgaudit.own'), current_setting('pgaudit.log_former', true)"""
+        query = """select current_setting('pgaudit.log'),
+            current_setting('pgaudit.role'),
+            current_setting('pgaudit.own'), current_setting('pgaudit.log_former',
+            true)"""
         equal(old.query(query), [("ddl", "", "kept", None)])
+        equal(old.refusal("create extension pg_cron").pgcode, "0A000")
         old.raise_level()
         equal(old.query(query), [("ddl", "", "kept", "none")])
         old.query("alter role postgres set pgaudit.log = read")
@@ -234,7 +263,8 @@ def logging_to_a_pipe():
     port = free_ports(1)
 
     def run(sql, options=""):
-        with contextlib.closing(psycopg2.connect(host="127.0.0.1", port=port, user="postgres",
+        with contextlib.closing(psycopg2.connect(host="127.0.0.1", port=port,
+                                                 user="postgres",
                                                  options=options)) as c:
             c.autocommit = True
             cursor = c.cursor()
@@ -242,12 +272,14 @@ def logging_to_a_pipe():
                 cursor.execute(statement)
             return cursor.fetchall() if cursor.description else None
 
-    with tempfile.TemporaryDirectory(prefix="skaidb-audit.") as directory, subprocess.Popen(
-            [program("skaidb"), "--dir=" + os.path.join(directory, "data"), "--threads=1",
+    with tempfile.TemporaryDirectory(prefix="skaidb-audit.") as top, subprocess.Popen(
+            [program("skaidb"), "--dir=" + os.path.join(top, "data"),
+             "--threads=1",
              "--listen=127.0.0.1:%d" % port], stderr=subprocess.PIPE) as process:
         try:
             wait_for(lambda: not subprocess.call(
-                ["pg_isready", "-q", "-h", "127.0.0.1", "-p", str(port)]), 60, "it answers")
+                ["pg_isready", "-q", "-h", "127.0.0.1", "-p", str(port)]), 60,
+                     "it answers")
             run("create table t (n int)")
             yield process, run
         finally:
@@ -258,16 +290,19 @@ def logging_to_a_pipe():
 def a_stalled_log_holds_up_only_audited_sessions_and_loses_nothing():
     audited = "-c pgaudit.log=write"
     waits = "select pid from pg_stat_activity where wait_event = 'AuditLogWrite'"
-    with logging_to_a_pipe() as (process, run), concurrent.futures.ThreadPoolExecutor() as pool:
+    with logging_to_a_pipe() as (process,
+                                 run), concurrent.futures.ThreadPoolExecutor() as pool:
         for options in (audited, audited + " -c pgaudit.log_rows=on"):
-            pool.submit(run, [f"insert into t values ({n})" for n in range(5000)], options)
+            pool.submit(run, [f"insert into t values ({n})" for n in range(5000)],
+                        options)
         wait_for(lambda: len(run(waits)) == 2, 60, "both writers wait")
         fails("statement timeout", run, "insert into t values (-1)",
               audited + " -c statement_timeout=100")
         committed = run("select count(*), min(n) from t")[0]
         process.kill()
         lines = re.findall(r'message=("AUDIT: .*")', process.stderr.read().decode())
-        check(committed[1] == 0 and len(lines) >= committed[0] > 0, committed, len(lines))
+        check(committed[1] == 0 and len(lines) >= committed[0] > 0, committed,
+              len(lines))
         equal(json.loads(lines[0]).split(",")[3:5], ["WRITE", "INSERT"])
 
 
@@ -278,7 +313,8 @@ def a_statement_fails_if_its_line_cannot_be_written():
         for sql, options in (("insert into t values (1)", ""), ("drop table t", ""),
                              ("insert into t values (1)", " -c pgaudit.log_rows=on"),
                              ("create role r", "")):
-            fails("could not write to the audit log", run, sql, "-c pgaudit.log=all" + options)
+            fails("could not write to the audit log", run, sql,
+                  "-c pgaudit.log=all" + options)
         equal(run("select count(*), to_regrole('r') from t"), [(0, None)])
 
 

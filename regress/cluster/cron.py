@@ -82,14 +82,16 @@ def ended(job, n=1, **how):
 
 def running(job, **how):
     """Waits until the job's command runs, and returns the run's pid."""
-    return wait_for(lambda: rows("""select pid from pg_stat_activity, cron.job_run_details
+    return wait_for(lambda: rows("""select pid from pg_stat_activity,
+        cron.job_run_details
         where jobid = %s and status = 'running' and job_pid = pid and state = 'active'
         """, job, **how), 90, f"job {job} runs", pause=0.1)[0][0]
 
 
 def launcher():
     """The number of the gateway that runs the jobs."""
-    port = wait_for(lambda: rows("select gateway from skaidb.jobs where kind = 'scheduled'"),
+    port = wait_for(lambda: rows("select gateway from skaidb.jobs where kind = "
+                                 "'scheduled'"),
                     90, "a run is listed", pause=0.1)[0][0].rsplit(":", 1)[1]
     return int(port) - cluster.port
 
@@ -109,14 +111,16 @@ def each_kind_of_command_gets_its_result():
     wanted = {
         "insert into tick values ('it''s \\ \"é\"')": ("succeeded", "INSERT 0 1"),
         "select generate_series(1, 3)": ("succeeded", "3 rows"),
-        "select 1; vacuum": ("failed", "ERROR:  VACUUM cannot run inside a transaction"),
+        "select 1; vacuum": ("failed",
+                             "ERROR:  VACUUM cannot run inside a transaction"),
         "vacuum tick": ("succeeded", "VACUUM"),
         "call twice()": ("succeeded", "CALL"),
         "": ("succeeded", ""),
         "selec": ("failed", "ERROR:  syntax error"),
         "copy tick from stdin": ("failed", "ERROR:  COPY from stdin failed"),
         "copy (values (1)) to stdout": ("succeeded", "COPY 1"),
-        "begin; insert into tick values ('open')": ("failed", "the command did not end"),
+        "begin; insert into tick values ('open')": ("failed",
+                                                    "the command did not end"),
         "set client_encoding = latin1; do 'begin raise ''aé''; end'":
             ("failed", "ERROR:  a"),
         "select pg_terminate_backend(pg_backend_pid()), pg_sleep(60)":
@@ -125,7 +129,8 @@ def each_kind_of_command_gets_its_result():
     for job, command in jobs.items():
         status, message = ended(job)[0]
         equal((status, message[:len(wanted[command][1])]), wanted[command], command)
-        equal(one("select command from cron.job_run_details where jobid = %s", job), command)
+        equal(one("select command from cron.job_run_details where jobid = %s", job),
+              command)
     equal({job for job, in rows("select job from tick")},
           {"it's \\ \"é\"", "first", "second"})
 
@@ -133,14 +138,17 @@ def each_kind_of_command_gets_its_result():
 @claim
 def a_job_has_only_the_rights_of_its_role():
     rows("alter role alice set application_name = other; alter role alice set my.x = 5")
-    own = every_second("insert into tick values (current_user || current_setting('my.x'))",
+    own = every_second("insert into tick values (current_user || "
+                       "current_setting('my.x'))",
                        user="alice")
     for command in ("reset role; table tick", "set session authorization postgres",
                     "update cron.job set username = 'postgres'"):
-        check("permission denied" in ended(every_second(command, user="alice"))[0][1], command)
+        check("permission denied" in ended(every_second(command, user="alice"))[0][1],
+              command)
     ended(own)
     equal(rows("select distinct job from tick"), [("alice5",)])
-    equal(rows("table cron.job", user="bob") + rows("table cron.job_run_details", user="bob"), [])
+    equal(rows("table cron.job", user="bob") + rows("table cron.job_run_details",
+                                                    user="bob"), [])
     for sql, wanted in (
             (f"select cron.unschedule({own})", "42501"),
             (f"select cron.alter_job({own}, command := 'select')", "42501"),
@@ -160,7 +168,8 @@ def a_job_has_only_the_rights_of_its_role():
             ("update cron.job set username = 'postgres'", "42501")):
         equal(code(sql, user="bob"), wanted, sql)
     rows("alter role alice nologin")
-    wait_for(lambda: "not permitted to log in" in ended(own)[-1][1], 60, "the job fails")
+    wait_for(lambda: "not permitted to log in" in ended(own)[-1][1], 60,
+             "the job fails")
     rows("alter role alice login; alter role alice reset all")
 
 
@@ -181,13 +190,23 @@ def a_run_can_be_cancelled_in_four_ways():
     for way, message in (
             ("select cron.unschedule({job})", "job canceled"),
             ("select cron.alter_job({job}, active := false)", "job canceled"),
-            ("select skaidb.cancel_job(id) from skaidb.jobs where pid = {pid}", "job canceled"),
+            ("select skaidb.cancel_job(id) from skaidb.jobs where pid = {pid}",
+             "job canceled"),
             ("select pg_cancel_backend({pid})", "ERROR:  canceling statement")):
         job = every_second("select pg_sleep(600)")
         rows(way.format(job=job, pid=running(job)))
         status, said = ended(job)[0]
         equal((status, said[:len(message)]), ("failed", message), way)
         rows("delete from cron.job")
+
+
+@claim
+def a_run_that_ignores_its_cancel_is_terminated():
+    job = every_second("""do $$ begin loop begin perform pg_sleep(600);
+        exception when query_canceled then end; end loop; end $$""")
+    running(job)
+    rows("select cron.unschedule(%s)", job)
+    check("terminating connection" in ended(job)[0][1], ended(job))
 
 
 @claim
@@ -206,7 +225,8 @@ def the_settings_take_effect_at_once():
 
     job = every_second("select")
     rows("alter system set cron.enable_superuser_jobs = off")
-    wait_for(lambda: ended(job)[-1] == ("failed", "cron.enable_superuser_jobs is off"), 60,
+    wait_for(lambda: ended(job)[-1] == ("failed", "cron.enable_superuser_jobs is off"),
+             60,
              "the job fails")
     equal(code("select cron.schedule('@daily', 'select')"), "XX000")
 
@@ -218,7 +238,8 @@ def the_settings_take_effect_at_once():
     rows("alter system set cron.log_run = off")
     job = every_second("insert into tick values ('unlogged')", user="alice")
     rows("alter system reset cron.launch_active_jobs")
-    wait_for(lambda: rows("select from tick where job = 'unlogged'"), 60, "the job runs")
+    wait_for(lambda: rows("select from tick where job = 'unlogged'"), 60,
+             "the job runs")
     equal(rows("select from cron.job_run_details where jobid = %s", job), [])
 
 
@@ -233,14 +254,21 @@ def a_row_with_a_bad_schedule_stops_no_other_job():
 @claim
 def another_gateway_continues_after_a_crash_or_a_drain():
     # This job's only time of the day has passed before it exists.
-    late = one("""select cron.schedule(to_char(now() at time zone 'UTC' - interval '1 min',
+    late = one("""select cron.schedule(to_char(now() at time zone 'UTC' -
+        interval '1 min',
         'MI HH24 * * *'), 'select')""")
-    job = every_second("insert into tick select 'slow' from pg_sleep(2)")
+    job = every_second("insert into tick select 'slow' from pg_sleep(600)")
     first = launcher()
     other = {"gateway": 1 - first}
+    # A locked row of an open run does not stop the successor.
+    rows("insert into cron.job_run_details (jobid, status) values (0, 'running')")
+    locker = connect(**other)
+    locker.cursor().execute("begin; delete from cron.job_run_details where jobid = 0")
     cluster.gateways[first].kill()
     rows("select cron.alter_job(%s, command := 'select pg_sleep(2)')", job, **other)
     wait_for(lambda: ended(job, **other)[-1][1] == "1 row", 90, "the job resumes")
+    locker.close()
+    equal(ended(0, **other), [("failed", "server restarted")])
     cluster.gateways[first].start()
     wait_for(lambda: cluster.works(first), 60, "the gateway serves")
     check(("failed", "server restarted") in ended(job), ended(job))
@@ -262,9 +290,11 @@ def a_dump_has_the_jobs_and_their_runs():
     rows("select cron.alter_job(%s, active := false)", job)
     jobs = rows("table cron.job")
     where = ["-h", "127.0.0.1", "-p", str(cluster.port), "-U", "postgres"]
-    dump = subprocess.check_output([PG_BIN + "pg_dump", *where, "-e", "pg_cron", "-n", "cron"])
+    dump = subprocess.check_output([PG_BIN + "pg_dump", *where, "-e", "pg_cron", "-n",
+                                    "cron"])
     rows("drop extension pg_cron")
-    subprocess.run([PG_BIN + "psql", *where, "-Xq", "-v", "ON_ERROR_STOP=1"], input=dump,
+    subprocess.run([PG_BIN + "psql", *where, "-Xq", "-v", "ON_ERROR_STOP=1"],
+                   input=dump,
                    stdout=subprocess.DEVNULL, check=True)
     equal(rows("table cron.job"), jobs)
     runs = len(ended(job))
@@ -283,7 +313,8 @@ def a_job_maintains_the_partitions_of_pg_partman():
         create table ids (id int not null) partition by range (id)""", **parts)
     kind = "'native', " if one("select extversion < '5' from pg_extension "
                                "where extname = 'pg_partman'", **parts) else ""
-    rows(f"""select partman.create_parent('public.ids', 'id', {kind}'10', p_premake := 1);
+    rows(f"""select partman.create_parent('public.ids', 'id', {kind}'10',
+        p_premake := 1);
         insert into ids values (15)""", **parts)
     equal(one("select to_regclass('ids_p20')", **parts), None)
     job = one("""select cron.schedule_in_database('partitions', '1 second',
@@ -327,7 +358,8 @@ def minutes_of(minutes, hours, days, zone, start):
 
 @claim
 def the_times_agree_with_a_calendar():
-    changes = {"America/New_York": ((3, 14), (11, 7)), "Europe/Berlin": ((3, 28), (10, 31)),
+    changes = {"America/New_York": ((3, 14), (11, 7)),
+               "Europe/Berlin": ((3, 28), (10, 31)),
                "Australia/Lord_Howe": ((4, 3), (10, 2)), "Asia/Kathmandu": ((2, 27),)}
     cursor = connect().cursor()
     for _ in range(150):

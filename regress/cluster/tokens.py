@@ -24,17 +24,21 @@ def serving(*rules, ident=""):
         s.http = free_ports(1)
         text = ADMIN + "".join(rule.format(p.options, url=p.url, dir=s.dir) + "\n"
                                for rule in rules)
-        s.start("--hba-file=" + s.write("hba", text), "--ident-file=" + s.write("ident", ident),
+        s.start("--hba-file=" + s.write("hba", text),
+                "--ident-file=" + s.write("ident", ident),
                 "--http-listen=127.0.0.1:%d" % s.http, "--http-auth=on")
-        s.sql("create role ann login password 'secret' in role pg_monitor; create role bob login")
+        s.sql("create role ann login password 'secret' in role pg_monitor; create "
+              "role bob login")
         yield s, p
 
 
 def ask(s, path, body=None, **headers):
-    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", s.http, timeout=60)) as c:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", s.http,
+                                                       timeout=60)) as c:
         c.request("GET" if body is None else "POST", path, body and json.dumps(body),
                   {"Content-Type": "application/json",
-                   **{name.replace("_", "-"): value for name, value in headers.items()}})
+                   **{name.replace("_", "-"): value for name,
+                      value in headers.items()}})
         response = c.getresponse()
         return response.status, response.read().decode()
 
@@ -59,8 +63,10 @@ def every_accepted_algorithm_logs_in():
             s.admits("ann", password=p.token(key, algorithm))
             s.admits("ann", password=p.token(key, algorithm, header={}))
         s.admits("ann", password=p.token(aud=["other", "skaidb"], exp=time.time() - 5,
-                                         nbf=time.time() + 30, groups=["g" * 20] * 1000))
-        equal(s.sql("select system_user()", "ann", host="127.0.0.1", password=p.token()),
+                                         nbf=time.time() + 30,
+                                         groups=["g" * 20] * 1000))
+        equal(s.sql("select system_user()", "ann", host="127.0.0.1",
+                    password=p.token()),
               [("jwt:ann",)])
         equal(p.requests, ["/.well-known/openid-configuration", "/keys"])
 
@@ -77,7 +83,8 @@ def each_fault_of_a_token_keeps_it_out():
         head, _, signature = good.split(".")
         tokens = {
             "another issuer": [p.token(iss=p.url + "/"), p.token(iss=None)],
-            "another audience": [p.token(aud="skaid"), p.token(aud=None), p.token(aud=[["skaidb"]])],
+            "another audience": [p.token(aud="skaid"), p.token(aud=None),
+                                 p.token(aud=[["skaidb"]])],
             "has expired": [p.token(exp=time.time() - 61)],
             "has no expiry": [p.token(exp=None), p.token(exp="never")],
             "not valid yet": [p.token(nbf=time.time() + 600), p.token(nbf="now")],
@@ -94,7 +101,8 @@ def each_fault_of_a_token_keeps_it_out():
             "algorithm is not accepted": [
                 forged(p, {"alg": "none"}, lambda _: b"x"),
                 forged(p, {"alg": "HS256", "kid": "shared"},
-                       lambda data: hmac.new(b"k" * 32, data, hashlib.sha256).digest())],
+                       lambda data: hmac.new(b"k" * 32, data,
+                                             hashlib.sha256).digest())],
             "critical extension": [p.token(header={"crit": ["x"], "x": 1})],
             "wrong length": [forged(p, {"alg": "ES256"}, lambda _: b"x")],
             "no signed JSON web token": [
@@ -151,6 +159,20 @@ def oauth_names_the_provider_and_then_takes_its_token():
 
 
 @claim
+def an_issuer_may_end_in_a_slash_or_name_its_description():
+    rule = "host all ann all oauth {} issuer=%s/\n"
+    known = "/.well-known/openid-configuration"
+    with serving(rule % "{url}") as (s, p):
+        p.description["issuer"] += "/"
+        with begin_oauth(s, b"n,,\1auth=\1\1") as sock:
+            equal(json.loads(receive(sock)[4:])["openid-configuration"],
+                  p.url + "/" + known)
+        equal(as_bearer(s, "/cluster", p.token(iss=p.url + "/"))[0], 200)
+    with serving("host all ann all jwt {} issuer={url}" + known) as (s, p):
+        s.admits("ann", password=p.token())
+
+
+@claim
 def a_new_key_is_fetched_but_unknown_ones_cause_no_flood():
     with serving("host all all all jwt {}") as (s, p):
         p.add_key("never", "P-256", publish=False)
@@ -160,22 +182,31 @@ def a_new_key_is_fetched_but_unknown_ones_cause_no_flood():
         p.published.clear()
         p.add_key("second")
         for i in range(200):
-            s.refuses(REFUSED, "ann", password=p.token("never", "ES256", {"kid": str(i)}))
+            s.refuses(REFUSED, "ann",
+                      password=p.token("never", "ES256", {"kid": str(i)}))
         wait_for(lambda: as_bearer(s, "/config", p.token("second"))[0] != 401, 60,
                  "the new key counts", pause=0.2)
-        check(p.requests.count("/keys") <= 1 + (time.monotonic() - began) / 10, p.requests)
+        check(p.requests.count("/keys") <= 1 + (time.monotonic() - began) / 10,
+              p.requests)
         s.refuses(REFUSED, "ann", password=old)
+        p.published.clear()
+        p.add_key("second")
+        wait_for(lambda: as_bearer(s, "/config", p.token("second"))[0] != 401, 60,
+                 "a new key with the same id counts", pause=0.2)
 
 
 @claim
 def a_provider_that_hangs_admits_nobody_and_delays_nobody_else():
-    with serving('host all ann all jwt {}', 'host all bob all jwt {} jwks="{url}/keys"') as (s, p):
+    with serving('host all ann all jwt {}',
+                 'host all bob all jwt {} jwks="{url}/keys"') as (s, p):
         s.admits("bob", password=p.token(sub="bob"))
         p.answering.clear()
         with concurrent.futures.ThreadPoolExecutor(30) as pool:
             logins = [pool.submit(s.refuses, "provider is not available", "ann",
-                                  password=p.token(), connect_timeout=60) for _ in range(30)]
-            wait_for(lambda: "/.well-known/openid-configuration" in p.requests, 30, "it is asked")
+                                  password=p.token(),
+                                  connect_timeout=60) for _ in range(30)]
+            wait_for(lambda: "/.well-known/openid-configuration" in p.requests, 30,
+                     "it is asked")
             s.admits("bob", password=p.token(sub="bob"))
             s.sql("select 1")
             check(not any(login.done() for login in logins), "a login did not wait")
@@ -184,14 +215,16 @@ def a_provider_that_hangs_admits_nobody_and_delays_nobody_else():
                 login.result()
         check("event=provider_failed" in s.log(), s.log())
         p.answering.set()
-        wait_for(lambda: as_bearer(s, "/cluster", p.token())[0] == 200, 60, "it recovers", 0.2)
+        wait_for(lambda: as_bearer(s, "/cluster", p.token())[0] == 200, 60,
+                 "it recovers", 0.2)
 
 
 @claim
 def only_the_provider_itself_can_supply_keys():
     with serving('host all ann all jwt issuer="{url}" audience=skaidb',
                  'host all bob all jwt {}',
-                 'host all all all jwt issuer=local audience=skaidb jwks="{dir}/keys"') as (s, p):
+                 'host all all all jwt issuer=local audience=skaidb '
+                 'jwks="{dir}/keys"') as (s, p):
         s.refuses("not available", "ann", password=p.token())
         check("certificate" in s.log() and not p.requests, s.log())
         p.description["issuer"] += "/tenant"
@@ -210,24 +243,28 @@ def http_takes_a_token_and_not_the_password():
         equal((status, json.loads(text)["rows"]), (200, [["oauth:é x"]]))
         for path in ("/cluster", "/metrics"):
             equal(as_bearer(s, path, p.token())[0], 200, path)
-            for token, role in (("secret", "ann"), (p.token(), "postgres"), (p.token(), ""),
+            for token, role in (("secret", "ann"), (p.token(), "postgres"),
+                                (p.token(), ""),
                                 (p.token(), "ann%00"), (p.token(exp=1), "ann")):
                 equal(as_bearer(s, path, token, role)[0], 401, path)
             equal(ask(s, path, Authorization="Basic YW5uOnNlY3JldA==")[0], 401, path)
         equal(as_bearer(s, "/metrics", p.token(sub="bob"), "bob")[0], 403)
         status, text = ask(s, "/sign-in/start", {"role": "ann"})
-        equal((status, json.loads(text)["url"]), (200, p.url + "/authorize?response_type=code"
+        equal((status, json.loads(text)["url"]),
+              (200, p.url + "/authorize?response_type=code"
               "&client_id=ui&scope=openid&audience=skaidb"))
         wrong = {"role": "ann", "code": "c", "verifier": "v", "redirect_uri": "r"}
         equal(ask(s, "/sign-in/finish", wrong)[0], 401)
         equal(ask(s, "/sign-in/finish", wrong, Origin="http://other.test")[0], 403)
+        equal(ask(s, "/sign-in/finish", {**wrong, "code": "!" * 5000})[0], 400)
         s.reload(ADMIN + "host all all all scram-sha-256\n")
         equal(ask(s, "/sign-in/start", {"role": "ann"})[0], 400)
 
 
 @claim
 def another_database_needs_the_same_rule():
-    with serving("host postgres,same all all jwt {}", "host scoped all all jwt {} scope=admin",
+    with serving("host postgres,same all all jwt {}",
+                 "host scoped all all jwt {} scope=admin",
                  "host mapped all all jwt {} map=staff",
                  "host all all all scram-sha-256") as (s, p):
         for name in ("same", "scoped", "mapped", "other"):
@@ -251,7 +288,8 @@ def a_rule_with_a_fault_is_not_loaded():
                 ("oauth %s delegate_ident_mapping=1" % p.options, "not supported"),
                 ("trust audience=a", "oauth and jwt")):
             s.reload(ADMIN + "host all all all %s\n" % options, "reload_failed")
-            check(error in s.sql("select error from pg_hba_file_rules offset 1")[0][0], options)
+            check(error in s.sql("select error from pg_hba_file_rules offset 1")[0][0],
+                  options)
 
 
 main()

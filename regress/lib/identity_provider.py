@@ -29,7 +29,8 @@ def public_jwk(key):
     if isinstance(key, rsa.RSAPrivateKey):
         return {"kty": "RSA", "n": encoded(numbers.n, key.key_size), "e": "AQAB"}
     return {"kty": "EC", "crv": "P-%d" % key.key_size,
-            "x": encoded(numbers.x, key.key_size), "y": encoded(numbers.y, key.key_size)}
+            "x": encoded(numbers.x, key.key_size),
+            "y": encoded(numbers.y, key.key_size)}
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -54,7 +55,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         elif url.path == "/keys":
             self.reply(200, {"keys": p.published})
         elif url.path == "/authorize":
-            self.reply(302, location=p.authorize(dict(urllib.parse.parse_qsl(url.query))))
+            self.reply(302,
+                       location=p.authorize(dict(urllib.parse.parse_qsl(url.query))))
         else:
             self.reply(404)
 
@@ -73,14 +75,16 @@ class Provider:
         subprocess.run([os.path.join(TOP, "contrib", "make-certificates"), directory,
                         "provider", "127.0.0.1"], check=True, capture_output=True)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(directory + "/provider.crt", directory + "/provider.key")
+        context.load_cert_chain(directory + "/provider.crt",
+                                directory + "/provider.key")
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.server.socket = context.wrap_socket(self.server.socket, server_side=True,
                                                  do_handshake_on_connect=False)
         self.server.provider = self
         self.server.handle_error = lambda *_: None
         self.url = "https://127.0.0.1:%d" % self.server.server_port
-        self.options = 'issuer="%s" audience=skaidb ca_file="%s/ca.crt"' % (self.url, directory)
+        self.options = 'issuer="%s" audience=skaidb ca_file="%s/ca.crt"' % (self.url,
+                                                                            directory)
         self.description = {"issuer": self.url, "jwks_uri": self.url + "/keys",
                             "authorization_endpoint": self.url + "/authorize",
                             "token_endpoint": self.url + "/token"}
@@ -101,13 +105,16 @@ class Provider:
         self.keys[name] = (ec.generate_private_key(CURVES[kind]()) if kind in CURVES
                            else rsa.generate_private_key(65537, kind))
         if publish:
-            self.published.append({**public_jwk(self.keys[name]), "kid": name, **members})
+            self.published.append({**public_jwk(self.keys[name]), "kid": name,
+                                   **members})
 
     def token(self, key="first", algorithm="RS256", header=None, **changes):
         """A claim whose value is None is left out."""
-        claims = {"iss": self.url, "aud": "skaidb", "sub": self.user, "scope": "openid db",
+        claims = {"iss": self.url, "aud": "skaidb", "sub": self.user,
+                  "scope": "openid db",
                   "exp": int(time.time()) + 3600, **changes}
-        return jwt.encode({k: v for k, v in claims.items() if v is not None}, self.keys[key],
+        return jwt.encode({k: v for k, v in claims.items() if v is not None},
+                          self.keys[key],
                           algorithm, {"kid": key} if header is None else header)
 
     def authorize(self, query):
@@ -121,7 +128,9 @@ class Provider:
         asked = self.codes.pop(form["code"], None)
         challenge = base64url(hashlib.sha256(form["code_verifier"].encode()).digest())
         if (asked and form["grant_type"] == "authorization_code" and
-                (asked["code_challenge"], asked["code_challenge_method"]) == (challenge, "S256")
-                and all(asked[name] == form[name] for name in ("client_id", "redirect_uri"))):
+                (asked["code_challenge"], asked["code_challenge_method"]) == (challenge,
+                                                                              "S256")
+                and all(asked[name] == form[name] for name in ("client_id",
+                                                               "redirect_uri"))):
             return self.token(scope=asked["scope"], aud=asked["audience"])
         return None

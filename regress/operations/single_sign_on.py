@@ -28,7 +28,8 @@ def the_provider_signs_a_role_in_and_a_foreign_link_does_not():
         s.start("--hba-file=" + s.write("hba", rules % p.options),
                 "--http-listen=127.0.0.1:%d" % http)
         s.sql("create role ann login superuser; create role bob login")
-        page.driver.execute_cdp_cmd("Security.setIgnoreCertificateErrors", {"ignore": True})
+        page.driver.execute_cdp_cmd("Security.setIgnoreCertificateErrors",
+                                    {"ignore": True})
         page.driver.get(page.origin + "ui/#activity")
         go_to_provider(page, "ann")
         page.sees("h1", "Activity")
@@ -46,9 +47,11 @@ def the_provider_signs_a_role_in_and_a_foreign_link_does_not():
         page.sees("[role=alert]", "access_denied")
 
         p.user, unused = "ann", dict(p.codes)
-        page.driver.get(p.authorize({"redirect_uri": page.origin + "ui/", "state": "foreign"}))
+        page.driver.get(p.authorize({"redirect_uri": page.origin + "ui/",
+                                     "state": "foreign"}))
         page.sees("h1", "Sign in")
-        equal((len(p.codes), page.driver.current_url), (len(unused) + 1, page.origin + "ui/"))
+        equal((len(p.codes), page.driver.current_url),
+              (len(unused) + 1, page.origin + "ui/"))
         equal(page.errors(), [], "the browser's console")
 
 

@@ -27,6 +27,4 @@ uint32_t ex_converted_level(const struct cl_catalog *c);
 void ex_upgrade_log(struct arena *a, struct cl_ddl *d,
     const struct cl_catalog *c, const struct cl_object *o, const char *what);
 
-#define CL_FEATURE_AUDIT 12u
-
 #endif

@@ -150,7 +150,9 @@ prepare(struct gw_portal *p, const struct gw_package *package,
 {
 	TRY(gw_package_scripts(
 	    &p->stmt, p->arena, package->name, path, install, out));
-	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_SQL_EXTENSION));
+	TRY(gw_need(p->stmt.worker, p->arena,
+	    package->bundled ? GW_NEED_BUNDLED_EXTENSION
+			     : GW_NEED_SQL_EXTENSION));
 	for (uint32_t i = 0; i < out->n; i++)
 		TRY(gw_script_authorize(p, package->name, &out->items[i]));
 	return gw_nested_enter(p->session, p->arena);

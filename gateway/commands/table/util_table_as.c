@@ -4,11 +4,13 @@
 #include "gateway/kv/propose.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/pending_read.h"
+#include "gateway/session/audit.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/layout.h"
 #include "gateway/session/session_uses.h"
 #include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_snapshot.h"
+#include "sql/access/need.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/locale.h"
 #include "sql/routine/domains.h"
@@ -175,6 +177,8 @@ run_query(struct gw_portal *p, const struct gw_table_query *q,
 	struct sql_cursor *cursor;
 	struct err *e;
 
+	TRY(sql_needs_check(p->arena, &p->env, q->prepared->needs));
+	TRY(gw_audit_query(p, q->prepared));
 	gw_trace_authorize(p, q->prepared->needs);
 	unending->finish = ops->write;
 	p->source->ops = unending;

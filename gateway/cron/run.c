@@ -14,7 +14,7 @@
 #define DRAIN_TRIES                                                            \
 	5u /* then a draining gateway leaves a step to its successor */
 #define MESSAGE_MAX 8192u /* bytes of return_message, and of a logged text */
-/* Seconds that a command has to obey a cancel, and then a termination. */
+/* Seconds for which an ending launcher waits for a cancelled command. */
 #define CANCEL_PATIENCE 3u
 #define SOURCE          STR(" kind=cron")
 
@@ -26,7 +26,7 @@ struct gw_cron_run {
 	struct gw_term term; /* with the claim of the due time */
 	bool logged;         /* in cron.job_run_details */
 	bool cancelled;
-	unsigned waits; /* since then */
+	unsigned waits; /* since the launcher began to end */
 
 	/* A new attempt at the claim reads the job again, unless an earlier
 	 * attempt may yet commit. */
@@ -195,32 +195,15 @@ name_claim(struct gw_term *t, int64_t job, uint64_t due_us)
 		t->claim[8 + i] = (uint8_t)((uint64_t)job >> (56 - 8 * i));
 }
 
-/* Runs one statement in a session of its own. */
-static struct err *
-run_apart(struct gw_cron_run *r, struct arena *a, const char *sql)
-{
-	struct gw_client *books;
-	struct err *e;
-
-	TRY(gw_cron_connect(r->launch, a, &r->launch->term, &books));
-	e = gw_client_query(books, a, sql, NULL);
-	gw_client_close(books);
-	return e;
-}
-
-/* A routine can catch a cancel. */
+/* A cancel that arrives between two statements is lost. */
 static struct err *
 keep_cancelling(void *run, struct arena *a)
 {
 	struct gw_cron_run *r = run;
 
-	if (!r->cancelled)
-		return NULL;
-	gw_cron_run_cancel(r);
-	if (++r->waits == CANCEL_PATIENCE && r->pid)
-		(void)run_apart(r, a,
-		    arena_printf(a, "SELECT pg_terminate_backend(%u)", r->pid));
-	if (r->launch->ending && r->waits > 2 * CANCEL_PATIENCE)
+	if (r->cancelled)
+		gw_cron_run_cancel(r);
+	if (r->launch->ending && ++r->waits > CANCEL_PATIENCE)
 		return ERR(a, ERRCODE_ADMIN_SHUTDOWN, "server restarted");
 	return NULL;
 }
@@ -490,6 +473,19 @@ result_text(const struct gw_cron_run *r)
 	buf_printf(&sql, ") WHERE runid = %" PRId64 " AND jobid = %" PRId64,
 	    r->id, r->job);
 	return buf_cstr(&sql);
+}
+
+/* Runs one statement in a session of its own. */
+static struct err *
+run_apart(struct gw_cron_run *r, struct arena *a, const char *sql)
+{
+	struct gw_client *books;
+	struct err *e;
+
+	TRY(gw_cron_connect(r->launch, a, &r->launch->term, &books));
+	e = gw_client_query(books, a, sql, NULL);
+	gw_client_close(books);
+	return e;
 }
 
 /* If this gives up, the next term marks the run as failed. */

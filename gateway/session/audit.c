@@ -188,6 +188,13 @@ class_of(const struct sql_stmt *stmt)
 	}
 }
 
+/* The tag of INSERT ends with an OID. */
+static const char *
+command_of(const struct sql_stmt *stmt)
+{
+	return stmt->kind == SQL_STMT_INSERT ? "INSERT" : sql_tag(stmt);
+}
+
 /* The portal that a command has opened for itself, as COPY TO does, has that
  * command's text. */
 static struct gw_audited
@@ -435,7 +442,7 @@ put_command(struct gw_portal *p, struct arena *a, bool names_table)
 {
 	const struct sql_stmt *stmt = p->st->stmt;
 	struct gw_audit_line line = {
-	    .class = class_of(stmt), .command = sql_tag(stmt)};
+	    .class = class_of(stmt), .command = command_of(stmt)};
 	struct gw_audited x = audited(p, arena_new(p->arena, "audit"));
 	const struct cl_object *o = NULL;
 	struct cl_securable table;
@@ -495,7 +502,7 @@ gw_audit_open(struct gw_portal *p)
 		return NULL;
 	return put_query(p, pr,
 	    (struct gw_audit_line){
-		.class = class_of(stmt), .command = sql_tag(stmt)});
+		.class = class_of(stmt), .command = command_of(stmt)});
 }
 
 struct err *

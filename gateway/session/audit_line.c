@@ -205,11 +205,11 @@ send_notices(struct gw_session *s, struct gw_audit_state *st)
 
 	while (all.left) {
 		const struct str text = cur_cstr(&all);
+		struct err *e = ERR(
+		    a, ERRCODE_SUCCESSFUL_COMPLETION, "%.*s", STR_FMT(text));
 
-		gw_session_notice_as(s, a,
-		    ERR(a, ERRCODE_SUCCESSFUL_COMPLETION, "%.*s",
-			STR_FMT(text)),
-		    shown);
+		e->severity = ERR_NOTICE;
+		gw_session_notice_as(s, a, e, shown);
 	}
 	st->notices.len = 0;
 	arena_free(a);

@@ -250,7 +250,7 @@ def the_defaults_of_an_earlier_level_have_no_effect():
             current_setting('pgaudit.own'), current_setting('pgaudit.log_former',
             true)"""
         equal(old.query(query), [("ddl", "", "kept", None)])
-        equal(old.refusal("create extension pg_cron").pgcode, "0A000")
+        equal(old.refusal("create extension pg_cron").pgcode, "55000")
         old.raise_level()
         equal(old.query(query), [("ddl", "", "kept", "none")])
         old.query("alter role postgres set pgaudit.log = read")

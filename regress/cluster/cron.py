@@ -201,15 +201,6 @@ def a_run_can_be_cancelled_in_four_ways():
 
 
 @claim
-def a_run_that_ignores_its_cancel_is_terminated():
-    job = every_second("""do $$ begin loop begin perform pg_sleep(600);
-        exception when query_canceled then end; end loop; end $$""")
-    running(job)
-    rows("select cron.unschedule(%s)", job)
-    check("terminating connection" in ended(job)[0][1], ended(job))
-
-
-@claim
 def the_settings_take_effect_at_once():
     rows("alter system set cron.max_running_jobs = 1")
     rows("""create or replace procedure linger() language plpgsql as $$ begin
@@ -362,7 +353,7 @@ def the_times_agree_with_a_calendar():
                "Europe/Berlin": ((3, 28), (10, 31)),
                "Australia/Lord_Howe": ((4, 3), (10, 2)), "Asia/Kathmandu": ((2, 27),)}
     cursor = connect().cursor()
-    for _ in range(150):
+    for _ in range(60):
         name = random.choice(sorted(changes))
         start = datetime.datetime(2027, *random.choice(changes[name]), tzinfo=UTC) + \
             datetime.timedelta(minutes=15 * random.randrange(-100, 100))

@@ -1,7 +1,7 @@
 /* Jobs of pg_cron insert a row in each run, while their launcher is killed,
  * frozen or cut off. */
 #include "gateway/cron/launcher.h"
-#include "regress/sim/drive.h"
+#include "regress/sim/scenarios.h"
 
 #define SECOND 1000000ull
 

@@ -488,14 +488,22 @@ gw_audit_flush(struct gw_portal *p, struct gw_audit_mark m, bool failed)
 }
 
 void
+gw_audit_send_notices(struct gw_session *s)
+{
+	struct gw_audit_state *st = s->login ? s->login->audit : NULL;
+
+	if (st && st->arena && st->notices.len)
+		send_notices(s, st);
+}
+
+void
 gw_audit_end(struct gw_session *s)
 {
 	struct gw_audit_state *st = s->login ? s->login->audit : NULL;
 
 	if (!st || !st->arena)
 		return;
-	if (st->notices.len)
-		send_notices(s, st);
+	gw_audit_send_notices(s);
 	arena_free(st->arena);
 	st->arena = NULL;
 }

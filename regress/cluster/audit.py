@@ -251,6 +251,9 @@ def the_defaults_of_an_earlier_level_have_no_effect():
             true)"""
         equal(old.query(query), [("ddl", "", "kept", None)])
         equal(old.refusal("create extension pg_cron").pgcode, "55000")
+        old.stop()
+        old.settings = {}
+        old.start()
         old.raise_level()
         equal(old.query(query), [("ddl", "", "kept", "none")])
         old.query("alter role postgres set pgaudit.log = read")

@@ -472,6 +472,7 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 	if (copy->where)
 		TRY(sql_insert_where(c.ins, copy->where));
 	p->spent = true;
+	gw_audit_send_notices(s);
 	wire_copy_in(
 	    gw_session_output(s), c.format.opts.binary, c.n + c.with_types);
 	gw_session_flush(s);
@@ -560,6 +561,7 @@ put_start(struct copy_to *c)
 	const bool *force_quote = c->format.opts.force_quote;
 
 	c->p->spent = true;
+	gw_audit_send_notices(c->s);
 	wire_copy_out(
 	    gw_session_output(c->s), c->format.opts.binary, plan->n_columns);
 	if (!c->format.opts.header)

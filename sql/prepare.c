@@ -17,7 +17,7 @@
 #include "sql/plan/point.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/xmin_order.h"
-#include "sql/rewrite/database_update.h"
+#include "sql/rewrite/catalog_update.h"
 #include "sql/routine/call.h"
 #include "sql/routine/effects.h"
 #include "sql/routine/resolve.h"
@@ -557,7 +557,7 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 	struct sql_bind b = {.arena = a, .env = env};
 	struct sql_prepared *p = NEW(a, struct sql_prepared);
 	const struct sql_stmt *inner = stmt;
-	const struct sql_select *databases = sql_database_update(a, env, stmt);
+	const struct sql_select *updated = sql_catalog_update(a, env, stmt);
 
 	*out = p;
 	p->stmt = stmt;
@@ -571,9 +571,9 @@ sql_prepare(struct arena *a, const struct sql_env *env,
 	init_params(&b,
 	    env->no_params || !takes_params(stmt) ? 0 : stmt->n_params, given,
 	    n_given);
-	if (databases) {
+	if (updated) {
 		p->verb = p->tag;
-		TRY(cursor_params(&b, databases));
+		TRY(cursor_params(&b, updated));
 		return prepare_utility(&b, stmt, p);
 	}
 	if (stmt->kind == SQL_STMT_EXPLAIN)

@@ -21,6 +21,19 @@ BODY(fraction)
 	return NULL;
 }
 
+BODY(checked_size)
+{
+	UNUSED(n);
+	if (args[0].null)
+		return ERR(ctx->arena, ERRCODE_INVALID_TABLESAMPLE_ARGUMENT,
+		    "TABLESAMPLE parameter cannot be null");
+	if (args[0].u.i < 0)
+		return ERR(ctx->arena, ERRCODE_INVALID_TABLESAMPLE_ARGUMENT,
+		    "sample size must not be negative");
+	*out = args[0];
+	return NULL;
+}
+
 BODY(checked_seed)
 {
 	UNUSED(n);
@@ -76,5 +89,7 @@ static const struct ex_func funcs[] = {
 	EX_FLOAT8, EX_FLOAT8),
     FN(EX_FN_IN_BLOCK_SAMPLE, "skaidb.in_block_sample", in_block_sample,
 	EX_BOOL, EX_INT8, EX_FLOAT8, EX_FLOAT8),
+    FN_NULLS(EX_FN_SAMPLE_SIZE, "skaidb.sample_size", checked_size,
+	EX_IMMUTABLE, EX_INT8, EX_INT8),
 };
 EX_FUNCS(ex_funcs_table_sample);

@@ -11,7 +11,8 @@ enum {
 	EX_FN_SAMPLE_FRACTION = 2140010, /* checks and converts a percentage */
 	EX_FN_SAMPLE_SEED,               /* checks a seed */
 	EX_FN_IN_SAMPLE,                 /* (ctid, fraction, seed) */
-	EX_FN_IN_BLOCK_SAMPLE            /* (integer key, fraction, seed) */
+	EX_FN_IN_BLOCK_SAMPLE,           /* (integer key, fraction, seed) */
+	EX_FN_SAMPLE_SIZE,               /* checks a number of rows */
 };
 
 /* For SYSTEM, so many consecutive values of an integer key stand for a page. */

@@ -2,9 +2,9 @@
  * leaves a tag, rows, or an inner portal behind. */
 #include "gateway/commands/access/policy.h"
 #include "gateway/commands/access/role_commands.h"
+#include "gateway/commands/catalog_update.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/commands/create.h"
-#include "gateway/commands/database_update.h"
 #include "gateway/commands/restore/restore.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
@@ -67,7 +67,7 @@ no_op(struct gw_session *s, struct gw_portal *p)
 }
 
 static gw_command *const handlers[] = {
-    [SQL_STMT_UPDATE] = gw_util_update_databases,
+    [SQL_STMT_UPDATE] = gw_util_update_catalog,
     [SQL_STMT_CREATE_TABLE] = gw_util_table,
     [SQL_STMT_CREATE_INDEX] = gw_util_index,
     [SQL_STMT_CREATE_DATABASE] = gw_util_object,

@@ -45,7 +45,7 @@ category_of(const struct sql_stmt *stmt)
 	case SQL_STMT_RESTORE:
 	case SQL_STMT_REPAIR_CLUSTER:
 		return CL_EVENT_JOB;
-	case SQL_STMT_UPDATE: /* of pg_database */
+	case SQL_STMT_UPDATE: /* of a system catalog */
 	case SQL_STMT_VACUUM:
 		return CL_EVENT_DDL;
 	case SQL_STMT_COPY:

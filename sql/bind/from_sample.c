@@ -5,18 +5,39 @@
 #include "expr/scalar/integer.h"
 #include "expr/scalar/tid.h"
 #include "sql/bind/compatibility.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/value.h"
 
+const struct ex_extension *
+sql_sample_extension(const struct sql_table_sample *sample)
+{
+	return strcmp(sample->method.name, "system_rows") == 0
+		   ? ex_extension_named(STR("tsm_system_rows"))
+		   : NULL;
+}
+
+static bool
+method_exists(const struct sql_env *env, const struct sql_table_sample *sample)
+{
+	const struct ex_extension *x = sql_sample_extension(sample);
+	const struct sql_name *m = &sample->method;
+
+	if (x)
+		return sql_member_rank(env, x, m->schema);
+	return (!m->schema || strcmp(m->schema, "pg_catalog") == 0) &&
+	       (strcmp(m->name, "system") == 0 ||
+		   strcmp(m->name, "bernoulli") == 0);
+}
+
 static struct err *
-check_method(struct arena *a, const struct sql_table_sample *sample)
+check_method(struct arena *a, const struct sql_env *env,
+    const struct sql_table_sample *sample)
 {
 	const struct sql_name *m = &sample->method;
 
-	if ((m->schema && strcmp(m->schema, "pg_catalog") != 0) ||
-	    (strcmp(m->name, "system") != 0 &&
-		strcmp(m->name, "bernoulli") != 0))
+	if (!method_exists(env, sample))
 		return err_at(
 		    ERR(a, ERRCODE_UNDEFINED_OBJECT,
 			"tablesample method %s does not exist", m->name),
@@ -94,6 +115,45 @@ bind_unit(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
 	return sql_system_expr(b, q, r, CL_COLUMN_CTID, 0, out);
 }
 
+/* The argument stands in place of the zero. */
+#define CHOSEN_ROWS                                                            \
+	"(tableoid, ctid) IN (SELECT tableoid, ctid FROM t ORDER BY "          \
+	"pg_catalog.random() LIMIT skaidb.sample_size(0))"
+
+/* SYSTEM_ROWS keeps the rows that a subquery of the same table has drawn. */
+static struct err *
+bind_rows(struct sql_bind *b, const struct sql_scope *s,
+    const struct sql_from *f, struct sql_rel *r)
+{
+	const struct sql_table_sample *sample = f->u.table.sample;
+	struct sql_scope own = {.outer = s->outer,
+	    .query = s->query,
+	    .first = s->query->items.n - 1};
+	struct sql_ectx c = {
+	    .b = b, .scope = &own, .clause = "functions in FROM"};
+	const struct sql_expr *tree;
+	struct sql_select *draw;
+	struct expr *chosen;
+
+	if (sample->seed)
+		return err_at(
+		    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"tablesample method %s does not support REPEATABLE",
+			sample->method.name),
+		    sample->method.position);
+	TRY(sql_member_use(b->arena, b->env, sql_sample_extension(sample),
+	    sample->method.schema));
+	TRY(sql_stored_expr(b->arena, STR(CHOSEN_ROWS), &tree));
+	draw = tree->u.query.select;
+	draw->from[0]->u.table.name = f->u.table.name;
+	draw->from[0]->u.table.only = f->u.table.only;
+	draw->limit->args[0] = sample->args.items[0];
+	TRY(sql_bind_expr(
+	    &c, arena_dup(b->arena, tree, sizeof *tree), &chosen));
+	r->security = sql_both(b->arena, chosen, r->security);
+	return NULL;
+}
+
 struct err *
 sql_bind_sample(struct sql_bind *b, const struct sql_scope *s,
     const struct sql_from *f, struct sql_rel *r)
@@ -115,7 +175,9 @@ sql_bind_sample(struct sql_bind *b, const struct sql_scope *s,
 	if (!sql_system_column_id(r, "ctid"))
 		return sql_unsupported_at(
 		    b->arena, f->position, "samples of time-series tables");
-	TRY(check_method(b->arena, sample));
+	TRY(check_method(b->arena, b->env, sample));
+	if (sql_sample_extension(sample))
+		return bind_rows(b, s, f, r);
 	TRY(bind_argument(
 	    &c, sample->args.items[0], EX_FN_SAMPLE_FRACTION, &args[1]));
 	TRY(bind_argument(&c, sample->seed, EX_FN_SAMPLE_SEED, &args[2]));

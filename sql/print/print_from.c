@@ -1,6 +1,8 @@
 /* The items of FROM. */
 #include "sql/ast/json.h"
 #include "sql/ast/xml.h"
+#include "sql/bind/extension.h"
+#include "sql/bind/from_sample.h"
 #include "sql/bind/text_object.h"
 #include "sql/print/print_int.h"
 
@@ -165,9 +167,16 @@ static void
 add_sample(struct sql_printer *p, struct sql_phrase *x,
     const struct sql_table_sample *s)
 {
-	sql_phrase_add(p, x, " TABLESAMPLE %i (%p)", s->method.name,
-	    sql_print_settled(
-		p, sql_print_expr(p, s->args.items[0]), EX_FLOAT4));
+	const struct ex_extension *of = sql_sample_extension(s);
+	const char *schema =
+	    of ? sql_member_qualifier(p->arena, p->session, of) : NULL;
+
+	sql_phrase_add(p, x, " TABLESAMPLE ");
+	if (schema)
+		sql_phrase_add(p, x, "%i.", schema);
+	sql_phrase_add(p, x, "%i (%p)", s->method.name,
+	    sql_print_settled(p, sql_print_expr(p, s->args.items[0]),
+		of ? EX_INT8 : EX_FLOAT4));
 	if (s->seed)
 		sql_phrase_add(p, x, " REPEATABLE (%p)",
 		    sql_print_settled(

@@ -1,11 +1,13 @@
 /* pg_dump and test runners change a database's flags by UPDATE pg_database.
- * Such a statement runs as a utility, on the result of a query. */
-#ifndef SQL_REWRITE_DATABASE_UPDATE_H
-#define SQL_REWRITE_DATABASE_UPDATE_H
+ * Migrations turn indexes off by UPDATE pg_index. Such a statement runs as a
+ * utility, on the result of a query. */
+#ifndef SQL_REWRITE_CATALOG_UPDATE_H
+#define SQL_REWRITE_CATALOG_UPDATE_H
 
 #include "sql/sql.h"
 
-/* The columns of that query, which has the new rows. */
+/* That query has the new rows. For pg_database it has these columns, and for
+ * pg_index the index and indisready. */
 enum {
 	SQL_DATABASE_OID,
 	SQL_DATABASE_TEMPLATE,
@@ -15,7 +17,7 @@ enum {
 };
 
 /* Returns the query, or NULL for any other statement. */
-struct sql_select *sql_database_update(
+struct sql_select *sql_catalog_update(
     struct arena *a, const struct sql_env *env, const struct sql_stmt *stmt);
 
 #endif

@@ -1,9 +1,10 @@
-#include "gateway/commands/database_update.h"
+#include "gateway/commands/catalog_update.h"
 
+#include "gateway/commands/command.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/session/txn/txn_snapshot.h"
-#include "sql/rewrite/database_update.h"
+#include "sql/rewrite/catalog_update.h"
 
 struct update {
 	const struct cl_catalog *read; /* by the query */
@@ -11,7 +12,8 @@ struct update {
 };
 
 static struct err *
-take_rows(struct sql_cursor *cursor, struct arena *a, struct gw_rows *rows)
+take_rows(struct sql_cursor *cursor, struct arena *a, const char *name,
+    struct gw_rows *rows)
 {
 	for (;;) {
 		struct val *v;
@@ -19,22 +21,24 @@ take_rows(struct sql_cursor *cursor, struct arena *a, struct gw_rows *rows)
 		TRY(sql_next(cursor, a, &v));
 		if (!v)
 			return NULL;
-		for (uint32_t i = 0; i < SQL_DATABASE_COLUMNS; i++)
+		for (uint32_t i = 0; i < rows->n_columns; i++)
 			if (v[i].null)
 				return ERR(a, ERRCODE_NOT_NULL_VIOLATION,
-				    "null value in relation \"pg_database\" "
-				    "violates not-null constraint");
-		if (v[SQL_DATABASE_LIMIT].u.i < -1)
+				    "null value in relation \"%s\" violates "
+				    "not-null constraint",
+				    name);
+		if (rows->n_columns > SQL_DATABASE_LIMIT &&
+		    v[SQL_DATABASE_LIMIT].u.i < -1)
 			return ERR(a, ERRCODE_INVALID_PARAMETER_VALUE,
 			    "invalid connection limit: %d",
 			    (int)v[SQL_DATABASE_LIMIT].u.i);
-		memcpy(gw_rows_add(rows), v, SQL_DATABASE_COLUMNS * sizeof *v);
+		memcpy(gw_rows_add(rows), v, rows->n_columns * sizeof *v);
 		TRY(arena_check(a));
 	}
 }
 
 static struct err *
-run_query(struct gw_portal *p, struct gw_rows *rows)
+run_query(struct gw_portal *p, struct gw_rows **rows)
 {
 	const struct sql_prepared *update = p->plan->prepared;
 	struct sql_stmt *stmt = arena_dup(p->arena, p->st->stmt, sizeof *stmt);
@@ -43,7 +47,7 @@ run_query(struct gw_portal *p, struct gw_rows *rows)
 	struct err *e;
 
 	stmt->kind = SQL_STMT_SELECT;
-	stmt->u.select = sql_database_update(p->arena, &p->env, p->st->stmt);
+	stmt->u.select = sql_catalog_update(p->arena, &p->env, p->st->stmt);
 	ASSERT(stmt->u.select);
 	TRY(sql_prepare(
 	    p->arena, &p->env, stmt, update->params, update->n_params, &query));
@@ -51,7 +55,9 @@ run_query(struct gw_portal *p, struct gw_rows *rows)
 	p->source = gw_txn_source(p->session, p, false);
 	TRY(sql_open(p->arena, &p->env, query, p->params, p->n_params,
 	    p->source, &cursor));
-	e = take_rows(cursor, p->arena, rows);
+	*rows = gw_rows_new(p->arena, stmt->u.select->targets.n);
+	e = take_rows(
+	    cursor, p->arena, p->st->stmt->u.update->table.name, *rows);
 	sql_close(cursor);
 	return e;
 }
@@ -88,22 +94,42 @@ decide_update(struct gw_change *ch, void *arg)
 	return NULL;
 }
 
-struct err *
-gw_util_update_databases(struct gw_session *s, struct gw_portal *p)
+static struct err *
+update_databases(struct gw_session *s, struct gw_portal *p, struct update *u)
 {
-	struct update u = {
-	    p->env.catalog, gw_rows_new(p->arena, SQL_DATABASE_COLUMNS)};
-
-	if (!gw_session_info(s).superuser)
-		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
-		    "permission denied for table pg_database");
 	if (gw_txn_info(s).atomic)
 		return ERR(p->arena, ERRCODE_ACTIVE_SQL_TRANSACTION,
 		    "UPDATE of pg_database cannot run inside BEGIN ATOMIC");
 	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_DATABASE_UPDATE));
-	TRY(run_query(p, u.rows));
+	TRY(run_query(p, &u->rows));
 	TRY(gw_txn_schema_begin(s, p));
-	TRY(gw_change_run(&p->stmt, p->arena, decide_update, &u));
+	return gw_change_run(&p->stmt, p->arena, decide_update, u);
+}
+
+/* Replicas must agree on which entries a write makes, so no index is turned
+ * off. The migration's REINDEX then finds it complete. */
+static struct err *
+update_indexes(struct gw_portal *p, struct update *u)
+{
+	TRY(run_query(p, &u->rows));
+	if (u->rows->n)
+		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
+		    "indisready is not changed, because indexes are always "
+		    "maintained");
+	return NULL;
+}
+
+struct err *
+gw_util_update_catalog(struct gw_session *s, struct gw_portal *p)
+{
+	const char *name = p->st->stmt->u.update->table.name;
+	struct update u = {.read = p->env.catalog};
+
+	if (!gw_session_info(s).superuser)
+		return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
+		    "permission denied for table %s", name);
+	TRY(strcmp(name, "pg_index") == 0 ? update_indexes(p, &u)
+					  : update_databases(s, p, &u));
 	p->tag = arena_printf(p->arena, "UPDATE %zu", u.rows->n);
 	return NULL;
 }

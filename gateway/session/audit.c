@@ -554,9 +554,8 @@ put_objects(
 
 	TRY(gw_event_commands(p, journal, &commands));
 	TRY(gw_event_drops(p, journal, &dropped));
-	for (uint32_t i = 0; i < dropped->n; i++) {
-		const struct val *row =
-		    dropped->values + (size_t)i * dropped->width;
+	for (uint32_t i = 0; i < dropped->n; i += dropped->width) {
+		const struct val *row = dropped->values + i;
 
 		/* Each table has two types, which say nothing further. */
 		if (str_eq(row[DROPPED_TYPE].u.s, STR("type")) &&
@@ -566,9 +565,8 @@ put_objects(
 		line.name = text_at(a, row, DROPPED_IDENTITY);
 		TRY(gw_audit_write(x, line));
 	}
-	for (uint32_t i = 0; i < commands->n; i++) {
-		const struct val *row =
-		    commands->values + (size_t)i * commands->width;
+	for (uint32_t i = 0; i < commands->n; i += commands->width) {
+		const struct val *row = commands->values + i;
 
 		line.command = text_at(a, row, COMMAND_TAG);
 		line.type = upper(a, str_c(text_at(a, row, COMMAND_TYPE)));

@@ -54,7 +54,7 @@ const char *gw_qualified_name(struct arena *a, const struct cl_catalog *c,
 
 /* The rows of a set-returning function that makes them all when it opens. */
 struct gw_row_list {
-	uint32_t width, n, cap, at;
+	uint32_t width, n, cap, at; /* all count values */
 	struct val *values;
 };
 struct gw_row_list *gw_row_list_new(struct arena *a, uint32_t width);

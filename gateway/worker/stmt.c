@@ -15,6 +15,9 @@ gw_ops_init(struct gw_ops *ops, struct gw_worker *w)
 {
 	*ops = (struct gw_ops){0};
 	world_random(w->world, ops->session, sizeof ops->session);
+	/* It is a key in the lock log, and only a chunk's begins with 0xff. */
+	if (ops->session[0] == 0xff)
+		ops->session[0] = 0;
 	ops->block_used = GW_HIDDEN_BLOCK;
 }
 

@@ -6,13 +6,15 @@
 #define SECOND 1000000ull
 
 /* Each run counts its job's rows, and later inserts that number. So two runs
- * that overlap and both commit store the same number. */
+ * that overlap and both commit store the same number. The procedure ignores
+ * cancels, so that only the term can stop it. */
 static const char tables[] =
     "CREATE TABLE IF NOT EXISTS tick (job int, n bigint); "
     "CREATE OR REPLACE PROCEDURE count_slowly(id int, seconds float8) LANGUAGE "
     "plpgsql AS $$ DECLARE seen bigint := (SELECT count(*) FROM tick WHERE job "
-    "= id); BEGIN PERFORM pg_sleep(seconds); INSERT INTO tick VALUES (id, "
-    "seen); END $$";
+    "= id); BEGIN FOR i IN 1..seconds * 4 LOOP BEGIN PERFORM pg_sleep(0.25); "
+    "EXCEPTION WHEN query_canceled THEN END; END LOOP; INSERT INTO tick VALUES "
+    "(id, seen); END $$";
 
 static const struct {
 	unsigned period_s;

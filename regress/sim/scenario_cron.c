@@ -1,20 +1,19 @@
 /* Jobs of pg_cron insert a row in each run, while their launcher is killed,
  * frozen or cut off. */
 #include "gateway/cron/launcher.h"
+#include "regress/sim/net_sim.h"
 #include "regress/sim/scenarios.h"
 
 #define SECOND 1000000ull
 
 /* Each run counts its job's rows, and later inserts that number. So two runs
- * that overlap and both commit store the same number. The procedure ignores
- * cancels, so that only the term can stop it. */
+ * that overlap and both commit store the same number. */
 static const char tables[] =
     "CREATE TABLE IF NOT EXISTS tick (job int, n bigint); "
     "CREATE OR REPLACE PROCEDURE count_slowly(id int, seconds float8) LANGUAGE "
     "plpgsql AS $$ DECLARE seen bigint := (SELECT count(*) FROM tick WHERE job "
-    "= id); BEGIN FOR i IN 1..seconds * 4 LOOP BEGIN PERFORM pg_sleep(0.25); "
-    "EXCEPTION WHEN query_canceled THEN END; END LOOP; INSERT INTO tick VALUES "
-    "(id, seen); END $$";
+    "= id); BEGIN PERFORM pg_sleep(seconds); INSERT INTO tick VALUES (id, "
+    "seen); END $$";
 
 static const struct {
 	unsigned period_s;
@@ -57,16 +56,29 @@ setup(struct client *c)
 		    jobs[i].period_s, jobs[i].command);
 }
 
+static bool
+leaves(void *host, struct sim_host *from, struct sim_host *to)
+{
+	(void)to;
+	return from == host;
+}
+
+/* A paused launcher cancels its runs as it wakes. Only the term stops a commit
+ * that is already on a stalled connection. */
 static void
 freeze(struct client *c)
 {
 	const struct fleet *f = c->run->fleet;
+	struct sim_host *host =
+	    f->gateways[rng_below(&c->rng, f->conf.gateways)].host;
 	/* Long enough for the launcher's lease to expire. */
 	const uint64_t us = rng_between(&c->rng, 15 * SECOND, 20 * SECOND);
 
 	client_sleep(c, rng_between(&c->rng, SECOND, 4 * SECOND));
-	sim_pause(f->gateways[rng_below(&c->rng, f->conf.gateways)].host,
-	    sim_now(c->run->sim) + us);
+	if (rng_below(&c->rng, 2))
+		sim_pause(host, sim_now(c->run->sim) + us);
+	else
+		sim_net_stall_where(c->run->sim, us, leaves, host);
 	client_sleep(c, us);
 }
 

@@ -63,6 +63,14 @@ leaves(void *host, struct sim_host *from, struct sim_host *to)
 	return from == host;
 }
 
+static void
+set_firewall(
+    const struct fleet *f, struct sim_host *host, enum sim_firewall how)
+{
+	for (uint32_t i = 0; i < f->conf.nodes; i++)
+		sim_net_firewall(host, f->nodes[i].host, how);
+}
+
 /* A paused launcher cancels its runs as it wakes. Only the term stops a commit
  * that is already on a stalled connection. */
 static void
@@ -79,7 +87,9 @@ freeze(struct client *c)
 		sim_pause(host, sim_now(c->run->sim) + us);
 	else
 		sim_net_stall_where(c->run->sim, us, leaves, host);
+	set_firewall(f, host, SIM_FIREWALL_NEW);
 	client_sleep(c, us);
+	set_firewall(f, host, SIM_FIREWALL_OFF);
 }
 
 static void

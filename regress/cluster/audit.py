@@ -192,6 +192,29 @@ def a_restart_repeats_no_line():
         admin("create trigger t before update on staff for each row execute "
               "function noted()")
         equal(set.union(*pool.map(contend, (0, 1, 0, 1))), {(WRITE, READ, READ)})
+        # The first attempt waits in gate(), while its row leaves the partition.
+        admin("""drop trigger t on staff;
+            create table parted (k int, n int) partition by list (k);
+            create table one partition of parted for values in (1);
+            create table two partition of parted for values in (2);
+            insert into parted values (1, 0);
+            create sequence attempts owned by parted.k;
+            create or replace function gate() returns int language plpgsql as $$ begin
+            perform nextval('attempts'), pay from staff where id = 8;
+            perform pg_advisory_xact_lock(1); return 0; end $$;
+            select pg_advisory_lock(1)""")
+        lines = pool.submit(Session(role="auditor").brief,
+                            "update parted set n = gate()")
+        try:
+            wait_for(lambda: admin("select 1 from pg_locks where not granted")
+                     or admin.rows, 20, "the statement waits")
+            admin("set local lock_timeout = '5s'; update parted set k = 2")
+        finally:
+            admin("select pg_advisory_unlock(1)")
+        equal(lines.result(), [READ])
+        admin("select last_value from attempts")
+        equal(admin.rows, [(2,)])
+        admin("drop table parted")
 
 
 @claim

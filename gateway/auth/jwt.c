@@ -151,7 +151,7 @@ read_header(struct arena *a, const char *text)
 	header = brackets <= HEADER_BRACKETS_MAX
 		     ? read_object(a, str_of(bytes, len))
 		     : NULL;
-	free(bytes);
+	cjose_get_dealloc()(bytes);
 	return header;
 }
 

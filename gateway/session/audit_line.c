@@ -307,7 +307,7 @@ put_field(struct buf *b, struct str text)
 	bool quoted = false;
 
 	for (size_t i = 0; i < text.len && !quoted; i++)
-		quoted = memchr(",\"\n\r", text.p[i], 4);
+		quoted = text.p[i] && strchr(",\"\n\r", text.p[i]);
 	if (!quoted) {
 		buf_str(b, text);
 		return;

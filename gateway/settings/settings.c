@@ -698,23 +698,6 @@ gw_setting_find(const char *name)
 	return i == SIZE_MAX ? NULL : &gw_setting_table[i];
 }
 
-bool
-gw_setting_needs_superuser(struct str name)
-{
-	for (size_t i = 0; i < gw_setting_count; i++)
-		if (str_ieq(name, str_c(gw_setting_table[i].name)))
-			return gw_setting_table[i].flags & SETTING_SUPERUSER;
-	return false;
-}
-
-bool
-gw_setting_was_custom(const char *name)
-{
-	const struct setting *d = gw_setting_find(name);
-
-	return d && d->flags & SETTING_WAS_CUSTOM;
-}
-
 void
 gw_settings_source(struct gw_settings *s, const char *source)
 {

@@ -28,7 +28,7 @@ export function showLogin(signedIn, reason) {
   const form = h('form', { class: 'card stack' },
     h('div', {}, h('h1', {}, 'Sign in'), h('p', { class: 'muted' }, 'Use a SQL role and its password.')),
     problem, h('label', {}, 'Role', role), h('label', {}, 'Password', password), submit, elsewhere,
-    note('The web UI always requires a password or a token, even on this machine. To set a password, run this in psql:'),
+    note('The web UI requires a password or a token, even on this machine. To set a password, run this in psql:'),
     h('pre', {}, "ALTER ROLE postgres PASSWORD '…';"));
   form.onsubmit = async (event) => {
     event.preventDefault();

@@ -49,7 +49,8 @@ export async function returnFromProvider() {
   if (answer.get('state') !== pending?.state) return;
   const code = answer.get('code');
   if (code === null) {
-    throw new ApiError(401, { error: 'The identity provider has refused the sign-in', detail: answer.get('error') ?? '' });
+    const detail = answer.get('error') ?? '';
+    throw new ApiError(401, { error: 'The identity provider has refused the sign-in', detail });
   }
   const body = { role: pending.role, code, verifier: pending.verifier, redirect_uri: ownAddress() };
   /** @type {{token: string}} */

@@ -87,8 +87,8 @@ gw_target_relation(struct gw_portal *p, const struct sql_name *n,
 		return sql_require_schema(
 		    p->arena, &p->env, out->object->u.table.schema);
 	out->part = GW_TARGET_WHOLE;
-	/* These commands have reported the schema in every release, whatever the
-	 * compatibility level. */
+	/* These commands have reported the schema in every release, whatever
+	 * the compatibility level. */
 	if (n->schema && !if_exists &&
 	    !sql_schema_id(p->env.catalog, p->env.database, str_c(n->schema)) &&
 	    !cl_find_name(p->env.catalog, CL_DATABASE, 0, str_c(n->schema)))

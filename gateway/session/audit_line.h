@@ -46,7 +46,8 @@ void gw_audit_rewind(struct gw_session *s, struct gw_audit_mark m);
  * If it has `failed`, a cancel does not end the wait. */
 struct err *gw_audit_flush(
     struct gw_portal *p, struct gw_audit_mark m, bool failed);
-/* Sends the notices of pgaudit.log_client, once no restart can take them back. */
+/* Sends the notices of pgaudit.log_client, once no restart can take them back.
+ */
 void gw_audit_send_notices(struct gw_session *s);
 /* The client's statement has ended. */
 void gw_audit_end(struct gw_session *s);

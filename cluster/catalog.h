@@ -96,7 +96,8 @@ enum cl_kind { /* numbers are on disk */
 	CL_SHARDS = 32, /* of an ordered table */
 	CL_ENTRY_TABLE = 33,
 	CL_TASK = 34, /* cluster/stored_task.h */
-	CL_KIND_MAX = 34
+	CL_RULE = 35, /* on INSERT, UPDATE or DELETE */
+	CL_KIND_MAX = 35
 };
 
 struct cl_counter {
@@ -792,6 +793,24 @@ struct cl_policy {
 	const struct cl_stored_sql *visible, *check; /* USING, WITH CHECK */
 };
 
+/* A rewrite rule. Names are unique within the table or view. */
+struct cl_rule {
+	uint32_t id;
+	uint32_t relation; /* its OID, which a rewrite preserves */
+	struct str name;
+	uint32_t event;   /* CL_TRIGGER_INSERT, _UPDATE or _DELETE */
+	uint32_t enabled; /* 'D', 'R' or 'A'; 0: on the origin */
+	bool instead, conditional;
+	struct cl_stored_sql definition; /* the CREATE RULE statement */
+};
+
+/* `replica` is the session's session_replication_role. */
+static inline bool
+cl_rule_is_enabled(const struct cl_rule *r, bool replica)
+{
+	return r->enabled == 'A' || r->enabled == (replica ? 'R' : 0);
+}
+
 /* The kinds of extended statistics; the bits are on disk. */
 #define CL_STATISTICS_DISTINCT     1u
 #define CL_STATISTICS_DEPENDENCIES 2u
@@ -936,6 +955,7 @@ struct cl_object {
 		struct cl_routine routine;
 		struct cl_trigger trigger;
 		struct cl_policy policy;
+		struct cl_rule rule;
 		struct cl_statistics statistics;
 		struct cl_operator op;
 		struct cl_cast cast;
@@ -1073,6 +1093,8 @@ const struct cl_foreign *cl_foreign_to(
 /* The triggers, policies, statistics objects and partitions of the relation
  * with this OID, by id; *at from 0. NULL: no more. */
 const struct cl_trigger *cl_trigger_each(
+    const struct cl_catalog *c, uint32_t oid, size_t *at);
+const struct cl_rule *cl_rule_each(
     const struct cl_catalog *c, uint32_t oid, size_t *at);
 const struct cl_policy *cl_policy_each(
     const struct cl_catalog *c, uint32_t oid, size_t *at);

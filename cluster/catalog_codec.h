@@ -152,6 +152,8 @@ void cl_trigger_put(struct buf *b, const struct cl_object *o);
 void cl_trigger_read(struct reader *r, struct cl_object *o);
 void cl_policy_put(struct buf *b, const struct cl_object *o);
 void cl_policy_read(struct reader *r, struct cl_object *o);
+void cl_rule_put(struct buf *b, const struct cl_object *o);
+void cl_rule_read(struct reader *r, struct cl_object *o);
 
 /* ---- catalog_operator.c ---- */
 

@@ -203,6 +203,17 @@ cl_policy_each(const struct cl_catalog *c, uint32_t oid, size_t *at)
 	return NULL;
 }
 
+const struct cl_rule *
+cl_rule_each(const struct cl_catalog *c, uint32_t oid, size_t *at)
+{
+	const struct cl_object *o;
+
+	while ((o = cl_linked(c, CL_LINK_ATTACHED, oid, at)))
+		if (o->kind == CL_RULE)
+			return &o->u.rule;
+	return NULL;
+}
+
 const struct cl_statistics *
 cl_statistics_each(const struct cl_catalog *c, uint32_t oid, size_t *at)
 {

@@ -1,4 +1,4 @@
-/* Routines, triggers and policies as bytes; README.md has the layout. */
+/* Routines, triggers, policies and rules as bytes; README.md has the layout. */
 #include "cluster/catalog_codec.h"
 
 #define ARG_MIN 4 /* bytes */
@@ -135,4 +135,45 @@ cl_policy_read(struct reader *r, struct cl_object *o)
 	o->u.policy.table = read_u32(r);
 	o->u.policy.name = cur_lenstr(&r->c);
 	o->u.policy.command = read_letter(r, "*rawd");
+}
+
+/* ---- rules ---- */
+
+#define RULE_INSTEAD     1u
+#define RULE_CONDITIONAL 2u
+#define RULE_FLAGS       3u
+
+void
+cl_rule_put(struct buf *b, const struct cl_object *o)
+{
+	const struct cl_rule *x = &o->u.rule;
+
+	buf_varint(b, x->relation);
+	buf_lenstr(b, x->name);
+	buf_varint(b, x->event);
+	buf_varint(b, x->enabled ? x->enabled : 'O');
+	buf_varint(b, (x->instead ? RULE_INSTEAD : 0) |
+			  (x->conditional ? RULE_CONDITIONAL : 0));
+	cl_stored_put(b, &x->definition);
+}
+
+void
+cl_rule_read(struct reader *r, struct cl_object *o)
+{
+	struct cl_rule *x = &o->u.rule;
+	uint32_t flags, enabled;
+
+	x->id = o->id;
+	x->relation = read_u32(r);
+	x->name = cur_lenstr(&r->c);
+	x->event = read_u32(r);
+	enabled = read_letter(r, "ODRA");
+	x->enabled = enabled == 'O' ? 0 : enabled;
+	flags = read_flags(r, RULE_FLAGS);
+	x->instead = flags & RULE_INSTEAD;
+	x->conditional = flags & RULE_CONDITIONAL;
+	cl_stored_read(r, &x->definition);
+	r->c.bad |= x->event != CL_TRIGGER_INSERT &&
+		    x->event != CL_TRIGGER_UPDATE &&
+		    x->event != CL_TRIGGER_DELETE;
 }

@@ -95,6 +95,9 @@ add_whole(struct list *l, const struct cl_object *o)
 		add(l, CL_DEF_POLICY, o->u.policy.visible);
 		add(l, CL_DEF_POLICY, o->u.policy.check);
 		break;
+	case CL_RULE:
+		add(l, CL_DEF_RULE, &o->u.rule.definition);
+		break;
 	case CL_PUBLICATION_TABLE:
 		add(l, CL_DEF_POLICY, o->u.entry.filter);
 		break;

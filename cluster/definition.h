@@ -25,7 +25,8 @@ enum cl_definition_kind {
 	CL_DEF_WHEN,
 	CL_DEF_POLICY, /* or the filter of a publication */
 	CL_DEF_QUERY,
-	CL_DEF_BODY
+	CL_DEF_BODY,
+	CL_DEF_RULE
 };
 
 /* It points into its object. The parts of an index share their references. */

@@ -364,5 +364,7 @@
 /* Gateways have the functions that bundled scripts call, and nodes keep the
  * term of an extension (gateway/txn/term.h). */
 #define CL_FEATURE_BUNDLED_EXTENSIONS 12u
+/* CL_RULE. */
+#define CL_FEATURE_RULES 12u
 
 #endif

@@ -400,6 +400,11 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 		of_sql(&w, o->u.policy.visible);
 		of_sql(&w, o->u.policy.check);
 		break;
+	case CL_RULE:
+		need(&w, CL_TABLE, &o->u.rule.relation,
+		    CL_NEED_OID | CL_NEED_OWNED);
+		of_sql(&w, &o->u.rule.definition);
+		break;
 	default:
 		of_replication(&w, o);
 		break;

@@ -17,6 +17,7 @@
 #include "sql/plan/point.h"
 #include "sql/plan/session_use.h"
 #include "sql/plan/xmin_order.h"
+#include "sql/products.h"
 #include "sql/rewrite/catalog_update.h"
 #include "sql/routine/call.h"
 #include "sql/routine/effects.h"
@@ -27,13 +28,16 @@
 /* ---- prepare ---- */
 
 static struct err *
-bind_plan(struct sql_bind *b, const struct sql_stmt *s, struct sql_plan *p)
+bind_plan(struct sql_bind *b, const struct sql_stmt *s,
+    const struct sql_product *product, struct sql_plan *p)
 {
 	p->kind = s->kind;
 	b->top_with = sql_top_with(s);
+	if (product)
+		return sql_bind_product(b, product, p);
 	return s->kind == SQL_STMT_SELECT
 		   ? sql_bind_select(b, NULL, s->u.select, &p->query)
-		   : sql_bind_change(b, s, &p->change);
+		   : sql_bind_change(b, s, NULL, &p->change);
 }
 
 static bool
@@ -303,14 +307,25 @@ restore_types(struct sql_prepared *p, const struct sql_column_out *written,
 	}
 }
 
+static void
+describe_params(struct sql_bind *b, struct sql_prepared *p)
+{
+	p->n_params = b->n_params;
+	p->params = NEW_N(b->arena, uint32_t, b->n_params + 1);
+	for (uint32_t i = 0; i < b->n_params; i++)
+		p->params[i] = b->params[i].type;
+	p->param_domains = sql_param_domains(b);
+}
+
+/* Prepares the statement, or that product of it unless `product` is NULL. */
 static struct err *
-prepare_query(
-    struct sql_bind *b, const struct sql_stmt *inner, struct sql_prepared *p)
+prepare_one(struct sql_bind *b, const struct sql_stmt *inner,
+    const struct sql_product *product, struct sql_prepared *p)
 {
 	const struct sql_column_out *written = NULL;
 	const int32_t *typmods = NULL;
 
-	TRY(bind_plan(b, inner, p->plan));
+	TRY(bind_plan(b, inner, product, p->plan));
 	TRY(sql_params_settle(b));
 	if (p->plan->query)
 		note_collations(b->arena, p->plan->query->outs,
@@ -331,23 +346,75 @@ prepare_query(
 	sql_finish_changes(b, p->plan);
 	if (b->env->for_cursor && p->plan->query)
 		sql_add_row_keys(b, p);
-	p->n_params = b->n_params;
-	p->params = NEW_N(b->arena, uint32_t, b->n_params + 1);
-	for (uint32_t i = 0; i < b->n_params; i++)
-		p->params[i] = b->params[i].type;
-	p->param_domains = sql_param_domains(b);
+	describe_params(b, p);
 	p->plan->n_params = b->n_params;
 	p->plan->nested = b->nest.found;
 	p->plan->needs = p->needs = b->needs;
 	p->n_new = b->n_new;
 	p->new_columns = b->new_columns;
-	note_all_effects(b, inner, p);
+	note_all_effects(b, product ? product->stmt : inner, p);
 	describe_plan(b->arena, p);
 	if (written)
 		restore_types(p, written, typmods);
 	p->plan->points = sql_find_points(b->arena, p);
 	sql_note_kept_columns(b->env->catalog, p);
 	return NULL;
+}
+
+/* The statement as it is written gives the parameters their types. */
+static struct err *
+prepare_products(struct sql_bind *b, const struct sql_stmt *inner,
+    const struct sql_products *all, struct sql_prepared *p)
+{
+	struct sql_prepared *items =
+	    NEW_N(b->arena, struct sql_prepared, all->n + 1);
+	struct sql_change *written;
+
+	TRY(sql_bind_unapplied(b, inner, &written));
+	TRY(sql_params_settle(b));
+	for (uint32_t i = 0; i < all->n; i++) {
+		struct sql_bind own = {.arena = b->arena,
+		    .env = b->env,
+		    .n_params = b->n_params,
+		    .params = b->params};
+
+		items[i] = *p;
+		items[i].plan = arena_dup(b->arena, p->plan, sizeof *p->plan);
+		TRY(prepare_one(&own, inner, &all->items[i], &items[i]));
+		TRY(arena_check(b->arena));
+	}
+	describe_params(b, p);
+	p->plan->kind = inner->kind;
+	sql_combine_products(b->arena, b->env, all, items, written->need, p);
+	if (p->plan->explain)
+		describe_plan(b->arena, p);
+	return NULL;
+}
+
+static struct err *
+prepare_query(
+    struct sql_bind *b, const struct sql_stmt *inner, struct sql_prepared *p)
+{
+	struct sql_products all;
+
+	TRY(sql_apply_rules(b, inner, &all));
+	if (!all.rewritten)
+		return prepare_one(b, inner, NULL, p);
+	return all.n == 1 && !all.items->rule
+		   ? prepare_one(b, inner, all.items, p)
+		   : prepare_products(b, inner, &all, p);
+}
+
+static void
+make_generic(struct sql_prepared *p)
+{
+	const struct sql_prepared_products *products = p->plan->products;
+
+	p->plan->generic = true;
+	p->plan->nested.n_slots += p->n_params;
+	p->plan->n_params = p->n_params = 0;
+	for (uint32_t i = 0; products && i < products->n; i++)
+		make_generic(&products->items[i]);
 }
 
 /* With GENERIC_PLAN, parameters without values become slots. EXPLAIN plans
@@ -373,9 +440,7 @@ prepare_explain(
 		    "have values");
 	init_params(b, stmt->n_params, NULL, 0);
 	TRY(prepare_query(b, stmt->u.explain.stmt, p));
-	p->plan->generic = true;
-	p->plan->nested.n_slots += p->n_params;
-	p->plan->n_params = p->n_params = 0;
+	make_generic(p);
 	return NULL;
 }
 
@@ -614,6 +679,10 @@ struct sql_cursor {
 static struct err *
 start(struct sql_exec *x, const struct sql_prepared *p, struct sql_node **out)
 {
+	if (x->plan->products) {
+		*out = sql_products_node(x, p);
+		return NULL;
+	}
 	x->explain = x->plan->explain && !x->plan->analyze;
 	return x->plan->explain ? sql_explain_node(x, p, out)
 				: sql_plan_root(x, out);

@@ -22,6 +22,7 @@
 struct ex_func;
 struct sql_body;
 struct sql_deferred;
+struct sql_prepared;
 struct sql_steps; /* routine/steps.h */
 struct sql_stored_names;
 struct sql_trigger_data; /* ast/ast_trigger.h */
@@ -78,12 +79,18 @@ struct sql_env {
 	 * `leaf`. NULL: they may. */
 	struct err *(*may_route)(const struct sql_env *env, struct arena *a,
 	    const struct cl_table *root, const struct cl_table *leaf);
+	/* Returns the source for the next product of rules, which sees the
+	 * writes of the earlier ones. NULL: the statement's source does. */
+	struct sql_source *(*next_source)(
+	    const struct sql_env *env, const struct sql_prepared *product);
 	struct sql_part_cache *partitions; /* partition/cache.h; may be NULL */
-	bool for_cursor;   /* a query gets sql_prepared.row_keys */
-	bool for_table;    /* its columns become those of a new table */
-	bool simplified;   /* and have the types of simplified_type.h */
-	size_t row_max;    /* row_size_max */
-	bool no_params;    /* a simple query: $1 does not exist */
+	bool for_cursor; /* a query gets sql_prepared.row_keys */
+	bool for_table;  /* its columns become those of a new table */
+	bool simplified; /* and have the types of simplified_type.h */
+	size_t row_max;  /* row_size_max */
+	bool no_params;  /* a simple query: $1 does not exist */
+	bool
+	    simple_query; /* of a client: it gets the rows of a rule's SELECT */
 	size_t memory_max; /* of one statement's sorts and groups; 0: 256 MiB */
 	size_t work_mem;   /* of one sort or store before it spills; 0: 4 MiB */
 	const struct spill *spill; /* temporary files; NULL: none */

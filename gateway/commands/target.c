@@ -6,6 +6,7 @@
 #include "cluster/privilege.h"
 #include "cluster/roles.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
 #include "gateway/session/identity.h"
 #include "gateway/worker/access.h"
@@ -293,4 +294,15 @@ gw_check_schema_name(struct arena *a, const char *name)
 			      "unacceptable schema name \"%s\"", name),
 	    "The schema \"skaidb\" and the prefix \"pg_\" are reserved for "
 	    "system schemas.");
+}
+
+void
+gw_touch_relation(struct gw_change *ch, const struct cl_object *relation)
+{
+	struct cl_object o =
+	    *cl_ddl_find(ch->ddl, relation->kind, relation->id);
+
+	if (o.kind == CL_TABLE)
+		o.u.table.version++;
+	cl_ddl_replace(ch->ddl, &o);
 }

@@ -41,6 +41,10 @@ struct err *gw_new_owner(
  * object, or for a schema or database that the current role could. */
 struct err *gw_may_give(
     struct gw_portal *p, const struct cl_object *o, uint32_t owner);
+struct gw_change;
+/* Claims a table or view whose triggers, policies or rules change. Writes that
+ * were bound under the old ones are refused and bound again. */
+void gw_touch_relation(struct gw_change *ch, const struct cl_object *relation);
 /* 42939 for the names of system schemas. */
 struct err *gw_check_schema_name(struct arena *a, const char *name);
 

@@ -10,6 +10,7 @@
 #include "gateway/commands/target.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/commands/view/matview.h"
+#include "gateway/commands/view/rule.h"
 #include "gateway/plpgsql/call.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/routine/routine.h"
@@ -76,6 +77,7 @@ static gw_command *const handlers[] = {
     [SQL_STMT_CREATE_SEQUENCE] = gw_util_sequence,
     [SQL_STMT_CREATE_VIEW] = gw_util_view,
     [SQL_STMT_POLICY] = gw_util_policy,
+    [SQL_STMT_RULE] = gw_util_rule,
     [SQL_STMT_STATISTICS] = gw_util_statistics,
     [SQL_STMT_DEFINE] = gw_util_define,
     [SQL_STMT_CREATE_TRIGGER] = gw_util_create_trigger,

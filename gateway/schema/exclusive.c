@@ -99,6 +99,16 @@ redefines_policy(const struct cl_policy *was, const struct cl_policy *is)
 	       !is_same_text(was->check, is->check);
 }
 
+/* So does a rule, whose name decides its turn. */
+static bool
+redefines_rule(const struct cl_object *was, const struct cl_object *is)
+{
+	return !was || is->deleted ||
+	       !is_same_text(&was->u.rule.definition, &is->u.rule.definition) ||
+	       !str_eq(was->u.rule.name, is->u.rule.name) ||
+	       was->u.rule.enabled != is->u.rule.enabled;
+}
+
 /* A statement on a parent first holds it unchanged. If it waited only at a
  * later step, a block that went on to change the table would deadlock with it.
  */
@@ -142,6 +152,8 @@ add_claim(struct search *x, const struct gw_claim *c)
 	    (!was || is->deleted ||
 		redefines_policy(&was->u.policy, &is->u.policy)))
 		exclude(x, (was ? was : is)->u.policy.table, GW_RULE_ALTERS);
+	else if (is->kind == CL_RULE && redefines_rule(was, is))
+		exclude(x, (was ? was : is)->u.rule.relation, GW_RULE_ALTERS);
 	else if (!was || was->unnamed)
 		return;
 	else if (is->kind == CL_TABLE)

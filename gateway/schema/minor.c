@@ -201,6 +201,7 @@ gw_tolerates(
 	switch (dependent) {
 	case CL_POLICY:
 	case CL_ROUTINE:
+	case CL_RULE:
 	case CL_SEQUENCE:
 	case CL_TABLE:
 	case CL_TYPE:

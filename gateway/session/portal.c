@@ -235,6 +235,15 @@ may_use_index(void *arg, const struct cl_index *index)
 	       gw_snapshot_has_index(&p->stmt, index);
 }
 
+static struct sql_source *
+next_source(const struct sql_env *env, const struct sql_prepared *product)
+{
+	struct gw_portal *p =
+	    CONTAINER((void *)(uintptr_t)env, struct gw_portal, env);
+
+	return p->source = gw_txn_source(p->session, p, product->writes);
+}
+
 static void
 set_env(struct gw_session *s, struct gw_portal *p)
 {
@@ -243,6 +252,7 @@ set_env(struct gw_session *s, struct gw_portal *p)
 	p->env.may_use_index_arg = p;
 	p->env.no_predictions = !gw_predicts(s);
 	p->env.may_route = gw_txn_may_route;
+	p->env.next_source = next_source;
 	p->env.formats = p->run->formats;
 	p->env.n_formats = p->run->n_formats;
 }
@@ -553,7 +563,8 @@ names_xmin(const struct sql_prepared *pr)
 }
 
 /* Routines may run after the statement's last write. Only a block's commit can
- * require a term, or follow an audit line with the number of rows. */
+ * require a term, or follow an audit line with the number of rows. The products
+ * of rules end their writes one by one. */
 static bool
 needs_block(const struct gw_portal *p, const struct sql_prepared *pr)
 {
@@ -564,7 +575,8 @@ needs_block(const struct gw_portal *p, const struct sql_prepared *pr)
 		return true;
 	if (pr->utility)
 		return has_term && p->st->stmt->kind == SQL_STMT_TRUNCATE;
-	return pr->writes && (has_term || gw_audit_mark(s).delayed);
+	return pr->writes &&
+	       (has_term || gw_audit_mark(s).delayed || pr->plan->products);
 }
 
 static struct err *
@@ -787,7 +799,7 @@ finish(struct gw_portal *p, uint64_t n)
 	if (at->run->cursor) {
 		p->run->idle = !sql_rows(at->run->cursor) &&
 			       !sql_cursor_skipped(at->run->cursor);
-		if (!p->plan->columns)
+		if (!p->plan->columns || at->plan->prepared->plan->products)
 			n = sql_rows(at->run->cursor);
 		sql_close(at->run->cursor);
 		at->run->cursor = NULL;

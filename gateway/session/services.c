@@ -205,7 +205,8 @@ table_needs_lease(const struct cl_catalog *c, const struct cl_table *t)
 		if (t->columns[i].domain ||
 		    ex_type_kind(t->columns[i].type) >= EX_KIND_ENUM)
 			return true;
-	return cl_policy_each(c, cl_table_oid(t), &at) != NULL;
+	return cl_policy_each(c, cl_table_oid(t), &at) ||
+	       cl_rule_each(c, cl_table_oid(t), &(size_t){0});
 }
 
 bool

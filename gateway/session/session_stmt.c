@@ -434,6 +434,7 @@ plan_now(struct gw_session *s, struct gw_statement *st, struct arena *a)
 		arena_spill(p->arena, &s->w->conf->spill);
 	gw_session_env(s, p->catalog, &ex, path, &env);
 	env.no_params = st->no_params;
+	env.simple_query = st->no_params && !s->nesting.routine;
 	env.for_cursor = st->for_cursor;
 	env.old_snapshot = reads_past(s);
 	s->names_catalog = false;

@@ -26,6 +26,7 @@ enum sql_stmt_kind {
 	SQL_STMT_CREATE_SEQUENCE,
 	SQL_STMT_CREATE_VIEW,
 	SQL_STMT_POLICY, /* CREATE and ALTER */
+	SQL_STMT_RULE,
 	SQL_STMT_STATISTICS,
 	SQL_STMT_DEFINE,
 	SQL_STMT_CREATE_TRIGGER,
@@ -352,6 +353,7 @@ struct sql_stmt {
 		struct sql_create_index *create_index;
 		struct sql_create_view *create_view;
 		struct sql_policy *policy;                 /* ast_policy.h */
+		struct sql_rule_stmt *rule;                /* ast_rule.h */
 		struct sql_create_trigger *create_trigger; /* ast_trigger.h */
 		struct sql_statistics_stmt *statistics; /* ast_statistics.h */
 		struct sql_define *define;              /* ast_define.h */

@@ -276,6 +276,7 @@ enum sql_alter_kind {
 	SQL_ALTER_CONSTRAINT,      /* constraint: name, deferrable, deferred */
 	SQL_ALTER_ENABLE_TRIGGER,  /* name, or NULL and all_triggers */
 	SQL_ALTER_DISABLE_TRIGGER, /* the same */
+	SQL_ALTER_SWITCH_RULE,     /* name; number as cl_rule.enabled */
 	SQL_ALTER_ADD_IDENTITY,    /* name, constraint */
 	SQL_ALTER_SET_IDENTITY,  /* name, options: a sequence's and generated */
 	SQL_ALTER_DROP_IDENTITY, /* name, if_exists */

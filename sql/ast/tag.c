@@ -2,6 +2,7 @@
 #include "sql/ast/ast_policy.h"
 #include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
+#include "sql/ast/ast_rule.h"
 #include "sql/ast/ast_statistics.h"
 
 static const char *const tags[] = {
@@ -87,6 +88,13 @@ static const char *const policy_tags[] = {
     [SQL_POLICY_RENAME] = "ALTER POLICY",
     [SQL_POLICY_DROP] = "DROP POLICY",
     [SQL_POLICY_COMMENT] = "COMMENT",
+};
+
+static const char *const rule_tags[] = {
+    [SQL_RULE_CREATE] = "CREATE RULE",
+    [SQL_RULE_RENAME] = "ALTER RULE",
+    [SQL_RULE_DROP] = "DROP RULE",
+    [SQL_RULE_COMMENT] = "COMMENT",
 };
 
 /* Columns and constraints are parts of a table. */
@@ -200,6 +208,8 @@ sql_tag(const struct sql_stmt *s)
 		return s->u.grant_role->revoke ? "REVOKE ROLE" : "GRANT ROLE";
 	case SQL_STMT_POLICY:
 		return policy_tags[s->u.policy->action];
+	case SQL_STMT_RULE:
+		return rule_tags[s->u.rule->command];
 	case SQL_STMT_STATISTICS:
 		return statistics_tags[s->u.statistics->action];
 	case SQL_STMT_DEFINE:

@@ -43,6 +43,7 @@ struct sql_query {
 	uint32_t n_rels;
 	struct sql_rel **rels;
 	struct sql_items items;
+	uint32_t n_rule_items; /* OLD and NEW, before the items of FROM */
 	struct sql_setop *setop;
 	struct sql_join_node *from; /* NULL: one row without columns */
 	uint32_t width;             /* of the base row */
@@ -110,6 +111,13 @@ struct sql_change {
 	struct sql_view_path *views;
 	/* Policies and check options (rewrite/row_check.h), or NULL. */
 	struct sql_row_checks *row_checks;
+	struct sql_rewriting *rewriting; /* modify/rule.h; NULL: no rules */
+	/* It only supplies rows to a rule, and `query` returns its base row.
+	 * The rule is on the relation with this id, or on the named one if that
+	 * is 0.
+	 */
+	bool is_source;
+	uint32_t source_of;
 	struct sql_joining *joining; /* change.h; NULL: the target alone */
 	const struct cl_table *table;
 	struct sql_query *query; /* INSERT: the source of rows; UPDATE, DELETE:
@@ -140,6 +148,8 @@ struct sql_plan {
 	enum sql_stmt_kind kind; /* SELECT, INSERT, UPDATE, DELETE */
 	struct sql_query *query;
 	struct sql_change *change;
+	/* It stands for these (products.h), and its query is empty; or NULL. */
+	const struct sql_prepared_products *products;
 	bool writing_ctes;     /* a WITH query changes data */
 	bool triggers_run_sql; /* as in sql_prepared */
 	bool calls_routines;   /* in its own expressions */
@@ -180,6 +190,8 @@ struct sql_bind {
 	const struct sql_ctes *ctes;
 	unsigned effects;                /* of the built-in calls so far */
 	const struct sql_with *top_with; /* may change data; or NULL */
+	struct sql_rule_rows
+	    *rule_rows;    /* of the action being bound, or NULL */
 	bool keep_unknown; /* of the next query bound: a branch of UNION */
 	uint32_t n_subs;   /* subqueries in expressions so far */
 	uint32_t n_new, new_cap;
@@ -323,12 +335,13 @@ bool sql_query_locks(const struct sql_query *q);
 void sql_lock_places(struct sql_bind *b, struct sql_query *q);
 
 /* ---- bind_insert.c, bind_update.c, bind_table.c ---- */
+/* Each fills in a change whose kind is set. */
 struct err *sql_bind_insert(
-    struct sql_bind *b, const struct sql_insert *s, struct sql_change **out);
+    struct sql_bind *b, const struct sql_insert *s, struct sql_change *ch);
 struct err *sql_bind_update(
-    struct sql_bind *b, const struct sql_update *s, struct sql_change **out);
+    struct sql_bind *b, const struct sql_update *s, struct sql_change *ch);
 struct err *sql_bind_delete(
-    struct sql_bind *b, const struct sql_delete *s, struct sql_change **out);
+    struct sql_bind *b, const struct sql_delete *s, struct sql_change *ch);
 struct err *sql_bind_delete_all(
     struct sql_bind *b, const struct cl_table *t, struct sql_change **out);
 

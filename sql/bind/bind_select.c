@@ -3,6 +3,7 @@
 #include "sql/bind/breathe.h"
 #include "sql/bind/collate.h"
 #include "sql/bind/equality.h"
+#include "sql/bind/rule_rows.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
 #include "sql/bind/value.h"
@@ -179,6 +180,8 @@ bind_plain(struct sql_bind *b, struct sql_scope *outer,
 	    .windows = true,
 	    .sets = true};
 
+	if (b->rule_rows && b->rule_rows->reader == s)
+		sql_join_rule_rows(b, q, b->rule_rows);
 	TRY(sql_bind_from(b, &scope, s->from, s->n_from));
 	q->written_where = s->where;
 	TRY(sql_declare_windows(b, q, s));

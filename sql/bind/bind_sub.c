@@ -407,3 +407,11 @@ sql_bind_subquery(
 	    c, e->u.query.tokens, first, found->subs[found->n_subs - 1], *out);
 	return NULL;
 }
+
+struct expr *
+sql_shareable(struct arena *a, struct expr *e)
+{
+	if (e->type != EX_BOOL || !sql_has_subquery(e))
+		return e;
+	return ex_op(a, EX_COALESCE, EX_BOOL, arena_dup(a, &e, sizeof e), 1);
+}

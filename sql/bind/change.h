@@ -38,9 +38,9 @@ struct sql_joining {
 };
 
 /* ---- bind_change.c ---- */
-/* Binds a data change of any kind. */
-struct err *sql_bind_change(
-    struct sql_bind *b, const struct sql_stmt *s, struct sql_change **out);
+/* Binds a data change of any kind. `w` is NULL unless rules apply to it. */
+struct err *sql_bind_change(struct sql_bind *b, const struct sql_stmt *s,
+    struct sql_rewriting *w, struct sql_change **out);
 /* Binds the body of a WITH query that changes data. */
 struct err *sql_bind_writing_cte(struct sql_bind *b, struct sql_bound_cte *cte);
 /* The WITH clause at the top level of a statement, or NULL. */
@@ -59,6 +59,8 @@ struct err *sql_bind_target(struct sql_bind *b, struct sql_change *ch,
 /* Makes the change reach the partitions or children of its target. */
 struct err *sql_expand_target(
     struct sql_bind *b, struct sql_change *ch, bool only);
+/* Completes a plain query, so that it returns its base row. */
+struct err *sql_return_base_row(struct sql_bind *b, struct sql_query *q);
 /* Completes an UPDATE, DELETE or MERGE whose clauses are all bound. */
 struct err *sql_settle_change(struct sql_bind *b, struct sql_change *ch);
 

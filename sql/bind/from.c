@@ -202,6 +202,16 @@ sql_leaf_of(struct sql_bind *b, struct sql_rel *r)
 	return leaf;
 }
 
+void
+sql_from_append(
+    struct sql_bind *b, struct sql_query *q, struct sql_join_node *item)
+{
+	const struct sql_join_node join = {
+	    .kind = SQL_FROM_INNER, .left = q->from, .right = item};
+
+	q->from = q->from ? arena_dup(b->arena, &join, sizeof join) : item;
+}
+
 struct err *
 sql_wrap_query(struct sql_bind *b, struct sql_query **wrapped)
 {
@@ -230,15 +240,17 @@ static struct err *
 bind_subquery(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
     struct sql_rel **out)
 {
+	/* In a rule's action, OLD and NEW are in sight without LATERAL. */
+	const bool lateral = f->lateral || s->query->n_rule_items;
 	struct sql_ectx place = {
 	    .scope = s, .clause = "FROM clause of their own query level"};
 	struct sql_scope view = {.outer = s->outer,
 	    .query = s->query,
-	    .hidden = !f->lateral,
+	    .hidden = !lateral,
 	    .lateral = true};
 	struct sql_query *q;
 
-	if (f->lateral)
+	if (lateral)
 		view.exit = sql_boundary_open(b, &place);
 	TRY(sql_bind_select(b, &view, f->u.subquery, &q));
 	if (f->one_column && q->n_visible != 1)
@@ -246,12 +258,20 @@ bind_subquery(struct sql_bind *b, struct sql_scope *s, const struct sql_from *f,
 				  "subquery must return only one column"),
 		    f->position);
 	*out = sql_rel_query(b, q, "unnamed_subquery");
-	if (!f->lateral)
+	if (!lateral)
 		return NULL;
 	sql_boundary_close(b);
 	if (view.exit->n_captures)
 		(*out)->lateral = view.exit;
 	return NULL;
+}
+
+void
+sql_note_read_table(struct sql_bind *b, struct sql_rel *r)
+{
+	if (!b->nest.found.tables)
+		b->nest.found.tables = map_new(b->arena);
+	map_put(b->nest.found.tables, MAP_KEY(&r->table->id), r);
 }
 
 static struct err *
@@ -282,9 +302,7 @@ bind_table(struct sql_bind *b, const struct sql_from *f, struct sql_rel **out)
 	TRY(sql_find_table(b->arena, b->env, name, &t));
 	*out = sql_rel_table(b, t, f->alias.name);
 	(*out)->need = sql_bind_need(b, CL_TABLE, t->id, CL_SELECT);
-	if (!b->nest.found.tables)
-		b->nest.found.tables = map_new(b->arena);
-	map_put(b->nest.found.tables, MAP_KEY(&t->id), *out);
+	sql_note_read_table(b, *out);
 	return NULL;
 }
 
@@ -358,22 +376,14 @@ sql_bind_from(struct sql_bind *b, struct sql_scope *s,
 
 	/* FROM may not read the target of UPDATE or DELETE. */
 	for (uint32_t i = 0; i < n_targets; i++)
-		q->items.list[i]->no_lateral = true;
+		q->items.list[i]->no_lateral = !q->items.list[i]->of_rule;
 	for (uint32_t i = 0; i < n; i++) {
 		uint32_t middle = q->items.n;
-		struct sql_join_node *item, *j;
+		struct sql_join_node *item;
 
 		TRY(sql_bind_from_item(b, s, from[i], &item));
 		TRY(sql_check_item_names(b, q, 0, middle));
-		if (!q->from) {
-			q->from = item;
-			continue;
-		}
-		j = NEW(b->arena, struct sql_join_node);
-		j->kind = SQL_FROM_INNER;
-		j->left = q->from;
-		j->right = item;
-		q->from = j;
+		sql_from_append(b, q, item);
 	}
 	return NULL;
 }

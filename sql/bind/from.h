@@ -163,6 +163,7 @@ struct sql_item {
 	bool covered;  /* a join lists its columns; only `name.column` works */
 	bool renamed;  /* it has no alias, or that of a join hides it */
 	bool nullable; /* an outer join may find no row here */
+	bool of_rule;  /* OLD or NEW (rule_rows.h) */
 	bool no_lateral; /* a LATERAL reference to it is an error */
 };
 
@@ -360,6 +361,11 @@ void sql_rel_append(struct sql_bind *b, struct sql_query *q, struct sql_rel *r);
 struct err *sql_check_item_names(struct sql_bind *b, const struct sql_query *q,
     uint32_t first, uint32_t middle);
 struct sql_join_node *sql_leaf_of(struct sql_bind *b, struct sql_rel *r);
+/* Lists a table in sql_nested.tables. */
+void sql_note_read_table(struct sql_bind *b, struct sql_rel *r);
+/* Joins an item to the FROM of q, without a condition. */
+void sql_from_append(
+    struct sql_bind *b, struct sql_query *q, struct sql_join_node *item);
 /* Replaces *q by a query that selects each of its columns unchanged. */
 struct err *sql_wrap_query(struct sql_bind *b, struct sql_query **q);
 
@@ -393,6 +399,9 @@ struct err *sql_run_subquery(const struct ex_ctx *ctx, const struct val *args,
 /* Returns the subquery that e calls, or NULL. */
 const struct sql_sub *sql_sub_of(const struct expr *e);
 bool sql_has_subquery(const struct expr *e);
+/* Wraps a condition that is a subquery, so that it does not become a join. Then
+ * it may stand in several places. */
+struct expr *sql_shareable(struct arena *a, struct expr *e);
 /* A test for sql_expr_any. */
 bool sql_is_volatile_subquery(const struct expr *e, void *arg);
 

@@ -143,6 +143,39 @@ append_fields(struct sql_ectx *c, struct sql_expr *whole, struct sql_exprs *row,
 	return sql_check_targets(c->b, row->n);
 }
 
+/* The item of OLD or NEW, if e is its star. */
+static const struct sql_item *
+starred_rule_row(const struct sql_ectx *c, const struct sql_expr *e)
+{
+	const struct sql_query *q = c->scope ? c->scope->query : NULL;
+
+	if (!q || e->kind != SQL_E_COLUMN || !e->u.column.star ||
+	    e->u.column.n != 1)
+		return NULL;
+	for (uint32_t i = 0; i < q->n_rule_items; i++)
+		if (strcmp(q->items.list[i]->name, e->u.column.parts[0]) == 0)
+			return q->items.list[i];
+	return NULL;
+}
+
+static void
+append_columns(struct sql_ectx *c, const struct sql_expr *star,
+    struct sql_exprs *row, uint32_t *cap)
+{
+	const struct sql_item *it = starred_rule_row(c, star);
+	struct arena *a = c->b->arena;
+
+	for (uint32_t i = 0; i < it->n_cols; i++) {
+		struct sql_expr *e = arena_dup(a, star, sizeof *e);
+		const char *parts[] = {it->name, it->cols[i].name};
+
+		e->u.column.parts = arena_dup(a, parts, sizeof parts);
+		e->u.column.n = 2;
+		e->u.column.star = false;
+		append(a, row, cap, e);
+	}
+}
+
 struct err *
 sql_expand_values(
     struct sql_ectx *c, const struct sql_exprs *row, struct sql_exprs *out)
@@ -150,7 +183,8 @@ sql_expand_values(
 	uint32_t i = 0, cap = 0;
 
 	*out = *row;
-	while (i < row->n && !starred(c->b, row->items[i]))
+	while (i < row->n && !starred(c->b, row->items[i]) &&
+	       !starred_rule_row(c, row->items[i]))
 		i++;
 	if (i == row->n)
 		return NULL;
@@ -160,6 +194,8 @@ sql_expand_values(
 
 		if (whole)
 			TRY(append_fields(c, whole, out, &cap));
+		else if (starred_rule_row(c, row->items[i]))
+			append_columns(c, row->items[i], out, &cap);
 		else
 			append(c->b->arena, out, &cap, row->items[i]);
 	}

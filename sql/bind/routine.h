@@ -9,7 +9,8 @@
  * if the reference does not mean the variable after all. */
 struct err *sql_bind_variable(struct sql_bind *b, const struct sql_expr *e,
     bool is_column, struct expr **out);
-/* A row of VALUES with each `variable.*` and `(x).*` replaced by its fields. */
+/* A row of VALUES with each `variable.*`, `(x).*`, `old.*` and `new.*` replaced
+ * by its fields. */
 struct err *sql_expand_values(
     struct sql_ectx *c, const struct sql_exprs *row, struct sql_exprs *out);
 /* Appends the fields of `variable.*` to a target list. */

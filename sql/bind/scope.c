@@ -750,7 +750,8 @@ sql_scope_star(struct sql_ectx *c, const struct sql_expr *e,
 		TRY(named_item(c, e, e->u.column.n, &f));
 		return star_item(c, f, e->position, to);
 	}
-	if (!c->scope || c->scope->query->items.n == 0)
+	if (!c->scope ||
+	    c->scope->query->items.n == c->scope->query->n_rule_items)
 		return err_at(ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
 				  "SELECT * with no tables specified is not "
 				  "valid"),

@@ -3,6 +3,7 @@
 #include "cluster/catalog_kind.h"
 #include "sql/bind/canonical.h"
 #include "sql/bind/check.h"
+#include "sql/bind/modify/rule.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/trace.h"
@@ -124,8 +125,21 @@ bind_expression(struct binding *x)
 }
 
 static struct err *
+bind_rule(struct binding *x)
+{
+	struct cl_rule stored = x->d->of->u.rule;
+	struct sql_rule r;
+
+	stored.definition = x->sql;
+	TRY(sql_parse_rule(x->b.arena, x->b.env->catalog, &stored, &r));
+	return sql_bind_rule_text(&x->b, &r);
+}
+
+static struct err *
 bind(struct binding *x)
 {
+	if (x->d->kind == CL_DEF_RULE)
+		return bind_rule(x);
 	if (x->d->kind == CL_DEF_BODY)
 		return bind_body(&x->b);
 	return x->d->kind == CL_DEF_QUERY

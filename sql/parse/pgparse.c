@@ -24,6 +24,7 @@
 #include "sql/ast/ast_policy.h"
 #include "sql/ast/ast_role.h"
 #include "sql/ast/ast_routine.h"
+#include "sql/ast/ast_rule.h"
 #include "sql/ast/ast_statistics.h"
 #include "sql/ast/ast_trigger.h"
 #include "sql/ast/json.h"
@@ -72,6 +73,7 @@ static const char NO_PARAMETER[] = ERRCODE_UNDEFINED_PARAMETER;
 #include "sql/parse/pgparse_grant.inc"
 #include "sql/parse/pgparse_policy.inc"
 #include "sql/parse/pgparse_role.inc"
+#include "sql/parse/pgparse_rule.inc"
 #include "sql/parse/pgparse_statistics.inc"
 #include "sql/parse/pgparse_trigger.inc"
 

@@ -692,7 +692,8 @@ alter_domain(struct conv *c, const AlterDomainStmt *q)
 	case 'C':
 		if (castNode(Constraint, q->def)->contype == CONSTR_NOTNULL) {
 			s->action = SQL_DOMAIN_SET_NOT_NULL;
-			s->label = dup(c, castNode(Constraint, q->def)->conname);
+			s->label =
+			    dup(c, castNode(Constraint, q->def)->conname);
 			break;
 		}
 		s->action = SQL_DOMAIN_ADD_CONSTRAINT;
@@ -804,6 +805,10 @@ static const struct alter_name {
     {AT_DisableTrig, SQL_ALTER_DISABLE_TRIGGER, NULL},
     {AT_DisableTrigAll, SQL_ALTER_DISABLE_TRIGGER, NULL},
     {AT_DisableTrigUser, SQL_ALTER_DISABLE_TRIGGER, NULL},
+    {AT_EnableRule, SQL_ALTER_SWITCH_RULE, NULL},
+    {AT_EnableAlwaysRule, SQL_ALTER_SWITCH_RULE, NULL},
+    {AT_EnableReplicaRule, SQL_ALTER_SWITCH_RULE, NULL},
+    {AT_DisableRule, SQL_ALTER_SWITCH_RULE, NULL},
     {AT_AddOf, SQL_ALTER_OTHER, "OF"},
     {AT_AddInherit, SQL_ALTER_INHERIT, NULL},
     {AT_DropInherit, SQL_ALTER_NO_INHERIT, NULL},
@@ -901,6 +906,12 @@ alter_cmd(struct conv *c, const AlterTableCmd *q, struct sql_alter_cmd *s)
 	case SQL_ALTER_OWNER:
 		s->name = role_name(c, q->newowner);
 		s->special = is_session_role(q->newowner);
+		break;
+	case SQL_ALTER_SWITCH_RULE:
+		s->number = q->subtype == AT_DisableRule         ? 'D'
+			    : q->subtype == AT_EnableAlwaysRule  ? 'A'
+			    : q->subtype == AT_EnableReplicaRule ? 'R'
+								 : 0;
 		break;
 	case SQL_ALTER_ENABLE_TRIGGER:
 	case SQL_ALTER_DISABLE_TRIGGER:

@@ -36,18 +36,18 @@ alter_policy(struct conv *c, const AlterPolicyStmt *q, struct sql_policy *s)
 	defer_expr(c, q->with_check, &s->check);
 }
 
-/* The grammar appends the policy's name to that of its table. */
-static void
-name_policy(struct conv *c, const List *l, struct sql_policy *s)
+/* The grammar appends the name of a policy or rule to that of its table. */
+static const char *
+name_on_table(struct conv *c, const List *l, struct sql_name *table)
 {
 	int n = list_length(l);
 
-	s->name = dup(c, strVal(llast(l)));
-	s->table.name = dup(c, strVal(list_nth(l, n - 2)));
+	table->name = dup(c, strVal(list_nth(l, n - 2)));
 	if (n > 2)
-		s->table.schema = dup(c, strVal(list_nth(l, n - 3)));
+		table->schema = dup(c, strVal(list_nth(l, n - 3)));
 	if (n > 3)
-		s->table.catalog = dup(c, strVal(list_nth(l, n - 4)));
+		table->catalog = dup(c, strVal(list_nth(l, n - 4)));
+	return dup(c, strVal(llast(l)));
 }
 
 static bool
@@ -77,11 +77,13 @@ convert_policy(struct conv *c, const Node *n, struct sql_stmt *stmt)
 	} else if (IsA(n, DropStmt)) {
 		s->action = SQL_POLICY_DROP;
 		s->if_exists = dropping->missing_ok;
-		name_policy(c, linitial(dropping->objects), s);
+		s->name =
+		    name_on_table(c, linitial(dropping->objects), &s->table);
 	} else {
 		s->action = SQL_POLICY_COMMENT;
 		s->text = dup(c, remark->comment);
-		name_policy(c, (const List *)remark->object, s);
+		s->name =
+		    name_on_table(c, (const List *)remark->object, &s->table);
 	}
 	return true;
 }

@@ -1,14 +1,5 @@
 /* Part of pgparse.c: session statements, and which statement goes where. */
 
-static struct sql_stmt *
-inner(struct conv *c, const Node *n)
-{
-	struct sql_stmt *s = NEW(c->arena, struct sql_stmt);
-
-	defer(c, TASK_STMT, n, s);
-	return s;
-}
-
 /* ---- SET, transactions ---- */
 
 static const struct {
@@ -26,7 +17,8 @@ txn_modes(const List *list, struct sql_txn_modes *m)
 {
 	const ListCell *lc;
 
-	foreach (lc, list) {
+	foreach(lc, list)
+	{
 		const DefElem *d = lfirst_node(DefElem, lc);
 		const A_Const *k = castNode(A_Const, d->arg);
 
@@ -145,8 +137,8 @@ copy(struct conv *c, const CopyStmt *q, struct sql_copy *s)
 		s->table = relation(c, q->relation);
 	s->columns = NEW_N(
 	    c->arena, struct sql_column_name, (size_t)list_length(q->attlist));
-	foreach (lc, q->attlist)
-		s->columns[s->n_columns++].name = dup(c, strVal(lfirst(lc)));
+	foreach(lc, q->attlist) s->columns[s->n_columns++].name =
+	    dup(c, strVal(lfirst(lc)));
 	if (q->query && IsA(q->query, SelectStmt) &&
 	    leftmost_select(q->query)->intoClause)
 		fail(c, -1, NOT_SUPPORTED,
@@ -165,9 +157,8 @@ prepare(struct conv *c, const PrepareStmt *q, struct sql_prepare_stmt *s)
 	s->name = dup(c, q->name);
 	s->types = NEW_N(
 	    c->arena, struct sql_typename, (size_t)list_length(q->argtypes));
-	foreach (lc, q->argtypes)
-		type_into(
-		    c, lfirst_node(TypeName, lc), &s->types[s->n_types++]);
+	foreach(lc, q->argtypes)
+	    type_into(c, lfirst_node(TypeName, lc), &s->types[s->n_types++]);
 	s->stmt = inner(c, q->query);
 }
 
@@ -221,7 +212,8 @@ vacuum(struct conv *c, const VacuumStmt *q, struct sql_vacuum *s)
 	    NEW_N(c->arena, struct sql_name, (size_t)list_length(q->rels));
 	s->columns = NEW_N(
 	    c->arena, struct sql_vacuum_columns, (size_t)list_length(q->rels));
-	foreach (lc, q->rels) {
+	foreach(lc, q->rels)
+	{
 		const VacuumRelation *r = lfirst_node(VacuumRelation, lc);
 		struct sql_vacuum_columns *columns = &s->columns[s->tables.n];
 
@@ -326,7 +318,6 @@ static const struct {
     {T_ImportForeignSchemaStmt, "IMPORT FOREIGN SCHEMA"},
     {T_CreatePolicyStmt, "CREATE POLICY"},
     {T_AlterPolicyStmt, "ALTER POLICY"},
-    {T_RuleStmt, "CREATE RULE"},
     {T_SecLabelStmt, "SECURITY LABEL"},
     {T_AlterObjectDependsStmt, "ALTER ... DEPENDS ON EXTENSION"},
     {T_LoadStmt, "LOAD"},
@@ -727,7 +718,7 @@ static void
 convert_stmt(struct conv *c, const Node *n, struct sql_stmt *s)
 {
 	if (convert_trigger(c, n, s) || convert_statistics(c, n, s) ||
-	    convert_define(c, n, s))
+	    convert_rule(c, n, s) || convert_define(c, n, s))
 		return;
 	if (convert_policy(c, n, s) || convert_table_as(c, n, s) ||
 	    convert_view_or_type(c, n, s) || convert_grant(c, n, s) ||

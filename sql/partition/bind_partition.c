@@ -27,9 +27,7 @@ sql_part_expand(struct sql_bind *b, struct sql_rel *r)
 		t = sql_hierarchy_of(b->arena, t);
 		r->table = sql_hierarchy_of(b->arena, r->table);
 	}
-	if (!b->nest.found.tables)
-		b->nest.found.tables = map_new(b->arena);
-	map_put(b->nest.found.tables, MAP_KEY(&t->id), r);
+	sql_note_read_table(b, r);
 	return sql_part_cached(b->arena, b->env, t, &r->partitions);
 }
 

@@ -58,7 +58,7 @@ begin(struct changing *g, const struct sql_with *with, const char *verb,
 	g->from.q = sql_traced_columns(
 	    p->trace, &(struct sql_expr){.position = name->position})
 			->query;
-	g->from.first = 1;
+	g->from.first = 1 + g->from.q->n_rule_items;
 	sql_print_name_items(p, g->from);
 }
 
@@ -186,7 +186,11 @@ add_returning(struct changing *g, const struct sql_targets *t)
 	}
 	if (all.n)
 		clause(g, "RETURNING ");
-	sql_phrase_add(p, g->out, "%l", all.items, all.n);
+	/* The bodies of routines keep the layout of earlier releases. */
+	if (!p->ruled)
+		sql_phrase_add(p, g->out, "%l", all.items, all.n);
+	for (uint32_t i = 0; p->ruled && i < all.n; i++)
+		sql_phrase_add(p, g->out, i ? ",\n    %p" : "%p", all.items[i]);
 }
 
 /* ---- INSERT ---- */
@@ -235,16 +239,26 @@ add_rows(struct changing *g, const struct sql_insert *s,
 			sql_print_expanded(p, e, sql_print_expr(p, e), &row);
 			by_position &=
 			    !sql_is_field_star(e) &&
-			    !(e->kind == SQL_E_COLUMN && e->u.column.star);
+			    (!(e->kind == SQL_E_COLUMN && e->u.column.star) ||
+				sql_traced_columns(p->trace, e));
 		}
 		if (!r) {
 			to = add_columns(g, s, by_position ? row.n : 0);
-			clause(g, "VALUES ");
+			if (p->ruled && n > 1)
+				sql_phrase_add(p, g->out, " VALUES ");
+			else
+				clause(g, "VALUES ");
 		}
 		for (uint32_t i = 0; by_position && i < row.n && i < to.n; i++)
 			row.items[i] = assigned(p, row.items[i], to.items[i]);
-		sql_phrase_add(
-		    p, g->out, r ? ", (%l)" : "(%l)", row.items, row.n);
+		sql_phrase_add(p, g->out, r ? ", (" : "(");
+		for (uint32_t i = 0; i < row.n; i++)
+			sql_phrase_add(p, g->out, "%s%p",
+			    !i                  ? ""
+			    : p->ruled && n > 1 ? ","
+						: ", ",
+			    row.items[i]);
+		sql_phrase_add(p, g->out, ")");
 	}
 }
 

@@ -95,6 +95,7 @@ struct sql_printer {
 	/* The query none of whose columns gets a qualifier, or NULL. */
 	const struct sql_query *lone;
 	uint32_t n_using_aliases;
+	const struct cl_object *ruled; /* whose rows OLD and NEW are, or NULL */
 	/* The relation that the statement changes, and its names. */
 	const struct cl_object *changed;
 	const struct sql_shown_item *target;
@@ -128,6 +129,13 @@ struct sql_phrase *sql_phrase_operand(struct sql_printer *p,
 /* x in the parentheses that only the plain style has. */
 struct sql_phrase *sql_phrase_enclosed(
     struct sql_printer *p, struct sql_phrase *x);
+
+/* ---- print_stored.c ---- */
+struct sql_printer sql_print_start(
+    const struct sql_print *how, const struct cl_stored_sql *stored);
+/* Moves the outcome to the caller's arena, and frees the printer. */
+struct err *sql_print_finish(const struct sql_print *how, struct sql_printer *p,
+    struct err *e, struct str *text);
 
 /* ---- print_value.c ---- */
 struct sql_phrase *sql_print_constant(
@@ -271,5 +279,7 @@ void sql_print_with(
 
 /* Brings the table of a policy into scope; q is the query over it. */
 void sql_print_policy_scope(struct sql_printer *p, const struct sql_query *q);
+/* Brings OLD and NEW of a rule on this relation into scope. */
+void sql_print_rule_scope(struct sql_printer *p, const struct cl_object *o);
 
 #endif

@@ -249,6 +249,20 @@ sql_print_policy_scope(struct sql_printer *p, const struct sql_query *q)
 }
 
 void
+sql_print_rule_scope(struct sql_printer *p, const struct cl_object *o)
+{
+	static const char *const names[] = {"old", "new"};
+
+	p->ruled = o;
+	for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+		struct sql_shown_item *x = NEW(p->arena, struct sql_shown_item);
+
+		x->name = x->written = names[i];
+		claim_name(p, x);
+	}
+}
+
+void
 sql_print_name_target(
     struct sql_printer *p, const struct sql_name *name, const char *alias)
 {
@@ -497,12 +511,14 @@ using_qualifier(struct sql_printer *p, struct sql_shown_item *join,
 }
 
 /* A change has an item for its target in each clause, and one for EXCLUDED.
- * These get their names at the first reference. */
+ * These get their names at the first reference, and so do OLD and NEW. */
 static void
 name_if_target(struct sql_printer *p, const struct sql_traced_column *c)
 {
 	struct sql_shown_item *x = sql_print_shown(p, c->item);
 
+	if (c->item->of_rule && !x->aliases)
+		name_columns(p, c->query, c->item, p->ruled, 0);
 	if (!p->target || x->aliases || !c->item->rel ||
 	    (c->item->rel->kind != SQL_REL_TABLE && !c->item->rel->row_type))
 		return;

@@ -281,7 +281,8 @@ group_item(struct printing *g, const struct sql_expr *e)
 static struct sql_from_list
 from_list(const struct printing *g)
 {
-	return (struct sql_from_list){g->s->from, g->s->n_from, g->q, 0};
+	return (struct sql_from_list){
+	    g->s->from, g->s->n_from, g->q, g->q->n_rule_items};
 }
 
 static void

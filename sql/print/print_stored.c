@@ -7,8 +7,8 @@
 #include "sql/rewrite/policy.h"
 #include "sql/routine/trigger_bind.h"
 
-static struct sql_printer
-start(const struct sql_print *how, const struct cl_stored_sql *stored)
+struct sql_printer
+sql_print_start(const struct sql_print *how, const struct cl_stored_sql *stored)
 {
 	struct arena *a = arena_new(how->arena, "print");
 	struct sql_env *session = arena_dup(a, how->env, sizeof *session);
@@ -25,10 +25,9 @@ start(const struct sql_print *how, const struct cl_stored_sql *stored)
 	return p;
 }
 
-/* Moves the outcome to the caller's arena, and frees the printer. */
-static struct err *
-finish(const struct sql_print *how, struct sql_printer *p, struct err *e,
-    struct str *text)
+struct err *
+sql_print_finish(const struct sql_print *how, struct sql_printer *p,
+    struct err *e, struct str *text)
 {
 	if (e) {
 		e = err_copy(how->arena, e);
@@ -106,16 +105,17 @@ print_expression(
 static struct err *
 print(const struct sql_print *how, const struct expression *e, struct str *out)
 {
-	struct sql_printer p = start(how, &e->sql);
-	struct err *r = finish(how, &p, print_expression(&p, e, out), out);
+	struct sql_printer p = sql_print_start(how, &e->sql);
+	struct err *r =
+	    sql_print_finish(how, &p, print_expression(&p, e, out), out);
 
 	if (!r || e->sql.timezone.len)
 		return r;
 	/* A default or index may have names without notes, such as a regclass
 	 * literal. The session's search path resolves those. */
-	p = start(how, &(struct cl_stored_sql){0});
+	p = sql_print_start(how, &(struct cl_stored_sql){0});
 	p.bind.env->stored->recording = true;
-	return finish(how, &p, print_expression(&p, e, out), out);
+	return sql_print_finish(how, &p, print_expression(&p, e, out), out);
 }
 
 struct err *
@@ -303,15 +303,15 @@ struct err *
 sql_print_view_wrapped(const struct sql_print *how, const struct cl_view *v,
     int32_t width, struct str *out)
 {
-	struct sql_printer p = start(how, &v->definition);
+	struct sql_printer p = sql_print_start(how, &v->definition);
 	const struct sql_select *query = NULL;
 	struct err *e = bind_view(&p, v, &query);
 
 	if (e)
 		return sql_print_invalid_view(
-		    how, v, finish(how, &p, e, out), out);
+		    how, v, sql_print_finish(how, &p, e, out), out);
 	p.width = width;
-	return finish(how, &p, print_view(&p, v, query, out), out);
+	return sql_print_finish(how, &p, print_view(&p, v, query, out), out);
 }
 
 /* ---- the columns that a text reads ---- */
@@ -327,14 +327,14 @@ list_usage(const struct sql_print *how, struct sql_printer *p, struct err *e,
 	*n = e ? 0 : uses->n_named;
 	*out =
 	    *n ? arena_dup(how->arena, uses->named, *n * sizeof **out) : NULL;
-	return finish(how, p, e, &none);
+	return sql_print_finish(how, p, e, &none);
 }
 
 struct err *
 sql_view_usage(const struct sql_print *how, const struct cl_view *v,
     struct sql_column_use **out, uint32_t *n)
 {
-	struct sql_printer p = start(how, &v->definition);
+	struct sql_printer p = sql_print_start(how, &v->definition);
 	struct sql_column_uses *uses = sql_collect_columns(p.arena, p.bind.env);
 	struct err *e = sql_view_text_bind(&p.bind, v->definition.text);
 
@@ -347,7 +347,7 @@ struct err *
 sql_view_keys(const struct sql_print *how, const struct cl_view *v,
     uint32_t **out, uint32_t *n)
 {
-	struct sql_printer p = start(how, &v->definition);
+	struct sql_printer p = sql_print_start(how, &v->definition);
 	const struct sql_select *query;
 	struct err *e = bind_view(&p, v, &query);
 	struct map *seen = map_new(p.arena);
@@ -376,7 +376,7 @@ sql_view_keys(const struct sql_print *how, const struct cl_view *v,
 			(*out)[(*n)++] = r->table->id;
 		}
 	}
-	return finish(how, &p, e, &none);
+	return sql_print_finish(how, &p, e, &none);
 }
 
 struct err *
@@ -384,7 +384,7 @@ sql_expression_usage(const struct sql_print *how, const struct cl_table *t,
     const struct cl_stored_sql *sql, struct sql_column_use **out, uint32_t *n)
 {
 	struct expression e = {.sql = *sql, .table = t};
-	struct sql_printer p = start(how, sql);
+	struct sql_printer p = sql_print_start(how, sql);
 	struct sql_column_uses *uses = sql_collect_columns(p.arena, p.bind.env);
 	struct str text;
 

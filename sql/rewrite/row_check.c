@@ -47,12 +47,14 @@ filter_rows(struct restricting *x)
 	struct arena *a = x->b->arena;
 	struct expr *security = NULL, *plain = NULL;
 
-	if (x->secured && ch->kind != SQL_STMT_MERGE)
+	/* A rule reads the rows as a query does, or as FOR UPDATE does. */
+	if (x->secured && ch->kind != SQL_STMT_MERGE &&
+	    !(ch->is_source && ch->kind == SQL_STMT_DELETE))
 		TRY(sql_policy_filter(x->b, x->secured,
 		    ch->kind == SQL_STMT_UPDATE ? SQL_POLICY_UPDATE
 						: SQL_POLICY_DELETE,
 		    &security));
-	if (x->secured && x->reads)
+	if (x->secured && (x->reads || ch->is_source))
 		TRY(sql_policy_filter(
 		    x->b, x->secured, SQL_POLICY_SELECT, &security));
 	for (uint32_t k = ch->views ? ch->views->n : 0; k-- > 0;) {
@@ -64,7 +66,7 @@ filter_rows(struct restricting *x)
 		security = sql_behind(a, security, plain);
 		plain = NULL;
 	}
-	if (!ch->joining && !sql_change_is_instead(ch)) {
+	if (!ch->joining && !sql_change_only_reads(ch)) {
 		ch->query->where = sql_behind(
 		    a, security, sql_both(a, plain, ch->query->where));
 		return NULL;
@@ -179,6 +181,8 @@ sql_restrict_change(struct sql_bind *b, struct sql_change *ch)
 		return NULL;
 	if (ch->kind != SQL_STMT_INSERT)
 		TRY(filter_rows(&x));
+	if (ch->is_source)
+		return NULL;
 	if (ch->views && ch->kind == SQL_STMT_MERGE)
 		for (uint32_t i = 0; i < ch->joining->n_actions; i++)
 			check_views(b->arena, ch->joining->actions[i].change);

@@ -26,15 +26,20 @@ static const struct event {
 
 /* ---- from the named view to the table ---- */
 
+uint32_t
+sql_event_of(enum sql_stmt_kind kind)
+{
+	return events[kind].trigger;
+}
+
 static uint32_t
 events_of(const struct sql_change *ch)
 {
 	return ch->events | events[ch->kind].trigger;
 }
 
-/* `missing`: the events of the change that the view has no trigger for. */
-static struct err *
-not_updatable(struct arena *a, const struct sql_change *ch, uint32_t missing,
+struct err *
+sql_not_updatable(struct arena *a, enum sql_stmt_kind kind, uint32_t missing,
     const struct cl_view *v, const char *why)
 {
 	const struct event *ev = &events[SQL_STMT_INSERT];
@@ -46,7 +51,7 @@ not_updatable(struct arena *a, const struct sql_change *ch, uint32_t missing,
 	    ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		"cannot %s view \"%.*s\"", ev->verb, STR_FMT(v->name)),
 	    "%s", why);
-	if (ch->kind == SQL_STMT_MERGE)
+	if (kind == SQL_STMT_MERGE)
 		return err_hint(e,
 		    "To enable %s the view using MERGE, provide an INSTEAD OF "
 		    "%s trigger.",
@@ -105,7 +110,8 @@ descend(struct sql_bind *b, struct sql_change *ch, const struct cl_object **o)
 		q.refusal = "Views that have no updatable columns are not "
 			    "automatically updatable.";
 	if (q.refusal)
-		return not_updatable(b->arena, ch, missing, v, q.refusal);
+		return sql_not_updatable(
+		    b->arena, ch->kind, missing, v, q.refusal);
 	if (missing != events_of(ch))
 		return lacks_some_triggers(b->arena, v);
 	p->levels =
@@ -160,6 +166,16 @@ compose(struct arena *a, struct sql_view_path *p)
 	return NULL;
 }
 
+static bool
+passes_through(const struct sql_bind *b, const struct sql_change *ch,
+    const struct cl_object *o)
+{
+	if (ch->is_source && (!ch->source_of || ch->source_of == o->id))
+		return false;
+	return o->kind == CL_VIEW && sql_needs_writable(b->env) &&
+	       events_of(ch) & ~sql_instead_events(b->env->catalog, &o->u.view);
+}
+
 struct err *
 sql_open_target(
     struct sql_bind *b, const struct sql_name *name, struct sql_change *ch)
@@ -176,8 +192,7 @@ sql_open_target(
 	}
 	ch->views = NEW(b->arena, struct sql_view_path);
 	ch->need = sql_bind_need(b, CL_VIEW, o->id, ev->privilege);
-	while (o->kind == CL_VIEW && sql_needs_writable(b->env) &&
-	       events_of(ch) & ~sql_instead_events(b->env->catalog, &o->u.view))
+	while (passes_through(b, ch, o))
 		TRY(descend(b, ch, &o));
 	ch->views->instead = o->kind == CL_VIEW ? o : NULL;
 	ch->table = o->kind == CL_VIEW ? sql_view_as_table(b->arena, &o->u.view)
@@ -204,17 +219,6 @@ sql_target_requires(const struct sql_change *ch, uint32_t privilege)
 }
 
 /* ---- the statement's names ---- */
-
-/* A condition that is a subquery would be dissolved in a join, but the column
- * may be read in other places too. */
-static struct expr *
-shown(struct arena *a, struct expr *e, struct expr *const *moved)
-{
-	e = sql_substitute(a, e, moved);
-	if (e->type != EX_BOOL || !sql_has_subquery(e))
-		return e;
-	return ex_op(a, EX_COALESCE, EX_BOOL, arena_dup(a, &e, sizeof e), 1);
-}
 
 /* A view's expressions have the system columns right after the table's. */
 static void
@@ -274,7 +278,8 @@ sql_show_as_view(struct sql_bind *b, const struct sql_change *ch,
 	    .n_cols = r->n_cols};
 	for (uint32_t i = 0; i < r->n_cols; i++)
 		it->cols[i] = (struct sql_item_col){r->cols[i].name, r, i,
-		    shown(a, top->columns[i].expr, moved)};
+		    sql_shareable(
+			a, sql_substitute(a, top->columns[i].expr, moved))};
 }
 
 struct err *
@@ -296,9 +301,11 @@ sql_target_rows(struct sql_bind *b, struct sql_change *ch, const char *alias)
 	struct sql_rel *r;
 
 	TRY(sql_target_query(b, ch, alias, &ch->query));
+	r = ch->query->rels[0];
+	if (ch->is_source && !sql_change_is_instead(ch))
+		sql_note_read_table(b, r);
 	if (!sql_change_is_instead(ch))
 		return NULL;
-	r = ch->query->rels[0];
 	r->kind = SQL_REL_QUERY;
 	r->table = NULL;
 	for (uint32_t i = 0; i < r->n_cols; i++)

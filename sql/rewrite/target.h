@@ -39,6 +39,13 @@ sql_change_is_instead(const struct sql_change *ch)
 	return ch->views && ch->views->instead;
 }
 
+/* Whether it writes nothing to ch->table itself. */
+static inline bool
+sql_change_only_reads(const struct sql_change *ch)
+{
+	return ch->is_source || sql_change_is_instead(ch);
+}
+
 /* Whether the statement's columns are not those of ch->table. */
 static inline bool
 sql_change_maps_columns(const struct sql_change *ch)
@@ -46,6 +53,11 @@ sql_change_maps_columns(const struct sql_change *ch)
 	return ch->views && ch->views->n;
 }
 
+/* The CL_TRIGGER_ bit of a data change; 0 for MERGE. */
+uint32_t sql_event_of(enum sql_stmt_kind kind);
+/* The 55000 for a view that does not take the `missing` events of a change. */
+struct err *sql_not_updatable(struct arena *a, enum sql_stmt_kind kind,
+    uint32_t missing, const struct cl_view *v, const char *why);
 /* Sets the table, the views and the need of a change whose kind is set. 55000
  * for a view that does not take such a change. */
 struct err *sql_open_target(
@@ -96,6 +108,9 @@ struct sql_view_query {
 };
 struct err *sql_bind_view_query(
     struct sql_bind *b, const struct cl_view *v, struct sql_view_query *out);
+/* The relation that an automatically updatable view reads, or else NULL. */
+const struct cl_object *sql_view_below(
+    struct arena *a, const struct sql_env *env, const struct cl_view *v);
 /* Why the view cannot have a check option, or NULL. */
 struct err *sql_view_refusal(struct arena *a, const struct sql_env *env,
     const struct cl_view *v, const char **out);
@@ -105,8 +120,9 @@ const struct cl_table *sql_view_as_table(
 /* The events, as CL_TRIGGER_ bits, for which it has an INSTEAD OF trigger. */
 uint32_t sql_instead_events(
     const struct cl_catalog *c, const struct cl_view *v);
-/* The events that a relation takes, automatically or also by `triggers`. With a
- * `column` number other than 0, INSERT and UPDATE must reach that column. */
+/* The events that a relation takes automatically, by rules, or also by
+ * `triggers`. With a `column` number other than 0, INSERT and UPDATE must reach
+ * that column. */
 uint32_t sql_updatable_events(struct arena *a, const struct sql_env *env,
     const struct cl_object *o, uint32_t column, bool triggers);
 /* "local", "cascaded", or empty without a check option. */

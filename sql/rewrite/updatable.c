@@ -249,6 +249,15 @@ inspect(struct arena *a, const struct sql_env *env, const struct cl_view *v,
 	return sql_bind_view_query(&b, v, out);
 }
 
+const struct cl_object *
+sql_view_below(
+    struct arena *a, const struct sql_env *env, const struct cl_view *v)
+{
+	struct sql_view_query q;
+
+	return inspect(a, env, v, &q) || q.refusal ? NULL : q.below;
+}
+
 struct err *
 sql_view_refusal(struct arena *a, const struct sql_env *env,
     const struct cl_view *v, const char **out)
@@ -281,6 +290,18 @@ follow(struct arena *a, const struct cl_view *v, const struct sql_view_query *q,
 	return any ? below : NULL;
 }
 
+static uint32_t
+replaced_events(const struct cl_catalog *c, const struct cl_view *v)
+{
+	const struct cl_rule *r;
+	uint32_t events = 0;
+
+	for (size_t at = 0; (r = cl_rule_each(c, v->id, &at));)
+		if (r->instead && !r->conditional)
+			events |= r->event;
+	return events;
+}
+
 uint32_t
 sql_updatable_events(struct arena *a, const struct sql_env *env,
     const struct cl_object *o, uint32_t column, bool triggers)
@@ -295,6 +316,7 @@ sql_updatable_events(struct arena *a, const struct sql_env *env,
 		const struct cl_view *v = &o->u.view;
 		struct sql_view_query q;
 
+		events |= possible & replaced_events(env->catalog, v);
 		if (triggers)
 			events |=
 			    possible & sql_instead_events(env->catalog, v);

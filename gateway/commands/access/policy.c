@@ -197,16 +197,6 @@ change(struct gw_change *ch, struct command *c, const struct cl_object *table)
 	return NULL;
 }
 
-/* Writes that were bound under the old policies are refused and bound again. */
-static void
-raise_version(struct gw_change *ch, const struct cl_object *table)
-{
-	struct cl_object o = *table;
-
-	o.u.table.version++;
-	cl_ddl_replace(ch->ddl, &o);
-}
-
 static struct err *
 decide(struct gw_change *ch, void *arg)
 {
@@ -221,7 +211,7 @@ decide(struct gw_change *ch, void *arg)
 	e = c->stmt->action == SQL_POLICY_CREATE ? create(ch, c, table)
 						 : change(ch, c, table);
 	if (!e && !c->skipped && c->stmt->action != SQL_POLICY_COMMENT)
-		raise_version(ch, table);
+		gw_touch_relation(ch, table);
 	return e;
 }
 
@@ -311,7 +301,7 @@ gw_policies_forget(
 			cl_ddl_replace(ch->ddl, &o);
 		else
 			cl_ddl_drop(ch->ddl, CL_POLICY, o.id);
-		raise_version(ch, table);
+		gw_touch_relation(ch, table);
 		ch->nothing = false;
 	}
 	gw_change_see(ch);

@@ -347,6 +347,9 @@ define_by_kind(struct gw_restore *r, struct arena *a, struct cl_object *o)
 		define_sql(r, o->u.policy.visible);
 		define_sql(r, o->u.policy.check);
 		break;
+	case CL_RULE:
+		define_sql(r, &o->u.rule.definition);
+		break;
 	case CL_PUBLICATION:
 		break;
 	case CL_PUBLICATION_TABLE:

@@ -7,18 +7,6 @@
 #include "gateway/schema/ddl_int.h"
 #include "sql/routine/trigger_bind.h"
 
-static void
-touch_relation(struct gw_change *ch, const struct cl_object *relation)
-{
-	const struct cl_object *now =
-	    cl_ddl_find(ch->ddl, relation->kind, relation->id);
-	struct cl_object o = *now;
-
-	if (o.kind == CL_TABLE)
-		o.u.table.version++;
-	cl_ddl_replace(ch->ddl, &o);
-}
-
 static const struct cl_object *
 copy_on(const struct cl_catalog *c, const struct cl_table *partition,
     uint32_t original)
@@ -132,7 +120,7 @@ gw_trigger_store(struct gw_change *ch, const struct cl_trigger *t, bool replace)
 	o.u.trigger.constraint_comment = STR_NONE; /* not inherited */
 	o.comment = old ? old->comment : STR_NONE;
 	(old ? cl_ddl_replace : cl_ddl_create)(ch->ddl, &o);
-	touch_relation(ch, on);
+	gw_touch_relation(ch, on);
 	while ((part = cl_partition_each(ch->catalog, t->relation, &at))) {
 		const struct cl_object *copy = copy_on(ch->catalog, part, o.id);
 
@@ -179,7 +167,7 @@ drop_with_copies(struct gw_change *ch, const struct cl_trigger *t)
 	size_t at = 0;
 
 	cl_ddl_drop(ch->ddl, CL_TRIGGER, t->id);
-	touch_relation(ch, cl_relation_by_oid(ch->catalog, t->relation));
+	gw_touch_relation(ch, cl_relation_by_oid(ch->catalog, t->relation));
 	while ((part = cl_partition_each(ch->catalog, t->relation, &at)))
 		if ((copy = copy_on(ch->catalog, part, t->id)))
 			drop_with_copies(ch, &copy->u.trigger);
@@ -212,7 +200,7 @@ switch_one(struct gw_change *ch, const struct cl_object *old,
 				  ch->catalog, o.u.trigger.relation, &at)))
 		if ((copy = copy_on(ch->catalog, part, o.id)) &&
 		    switch_one(ch, copy, how))
-			touch_relation(
+			gw_touch_relation(
 			    ch, cl_find(ch->catalog, CL_TABLE, part->id));
 	if (o.u.trigger.enabled == how->enabled)
 		return false;
@@ -273,7 +261,7 @@ rename_with_copies(
 	o.u.trigger.name = to;
 	cl_ddl_replace(ch->ddl, &o);
 	/* The name decides when it fires. */
-	touch_relation(ch, cl_relation_by_oid(ch->catalog, oid));
+	gw_touch_relation(ch, cl_relation_by_oid(ch->catalog, oid));
 	while ((part = cl_partition_each(ch->catalog, oid, &at)))
 		if ((copy = copy_on(ch->catalog, part, o.id)))
 			TRY(rename_with_copies(ch, copy, to));

@@ -133,7 +133,9 @@ gw_check_type_users(struct arena *a, const struct sql_env *env,
 		if (o->kind == CL_PUBLICATION_TABLE &&
 		    cl_ids_have(o->u.entry.inputs, o->u.entry.n_inputs, c->id))
 			use = "by a publication WHERE clause";
-		if (cl_kinds[o->kind].attached)
+		if (o->kind == CL_RULE)
+			use = "by a view or rule";
+		else if (cl_kinds[o->kind].attached)
 			use = arena_printf(
 			    a, "in a %s definition", cl_object_noun(o));
 		if (use)

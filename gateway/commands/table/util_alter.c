@@ -15,6 +15,7 @@
 #include "gateway/commands/table/series_options.h"
 #include "gateway/commands/target.h"
 #include "gateway/commands/view/matview.h"
+#include "gateway/commands/view/rule.h"
 #include "gateway/commands/view/view_alter.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/pending.h"
@@ -547,6 +548,13 @@ switch_triggers(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	return NULL;
 }
 
+static struct err *
+switch_rule(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	add(x, &gw_alter_rule_switch, arena_dup(x->a, cmd, sizeof *cmd));
+	return NULL;
+}
+
 /* ---- options ---- */
 
 static struct err *
@@ -766,6 +774,7 @@ static const struct {
     [SQL_ALTER_CONSTRAINT] = {"ALTER CONSTRAINT", alter_constraint, OTHERS},
     [SQL_ALTER_ENABLE_TRIGGER] = {"ENABLE TRIGGER", switch_triggers, OTHERS},
     [SQL_ALTER_DISABLE_TRIGGER] = {"DISABLE TRIGGER", switch_triggers, OTHERS},
+    [SQL_ALTER_SWITCH_RULE] = {"ENABLE RULE", switch_rule, OTHERS},
     [SQL_ALTER_ADD_IDENTITY] = {"ALTER COLUMN ... ADD IDENTITY",
 	gw_alter_add_identity, CONSTRAINTS},
     [SQL_ALTER_SET_IDENTITY] = {"ALTER COLUMN ... SET", gw_alter_set_identity,

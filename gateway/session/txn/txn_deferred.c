@@ -118,6 +118,7 @@ keeps_rows_and_keys(const struct sql_alter_table *at)
 		case SQL_ALTER_SET_LOGGED:
 		case SQL_ALTER_SET_UNLOGGED:
 		case SQL_ALTER_REPLICA_IDENTITY:
+		case SQL_ALTER_SWITCH_RULE:
 		case SQL_ALTER_ENABLE_ROW_SECURITY:
 		case SQL_ALTER_DISABLE_ROW_SECURITY:
 		case SQL_ALTER_FORCE_ROW_SECURITY:

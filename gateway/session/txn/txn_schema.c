@@ -155,6 +155,7 @@ is_local_command(enum sql_alter_kind kind)
 	case SQL_ALTER_OWNER:
 	case SQL_ALTER_ENABLE_TRIGGER:
 	case SQL_ALTER_DISABLE_TRIGGER:
+	case SQL_ALTER_SWITCH_RULE:
 	case SQL_ALTER_ENABLE_ROW_SECURITY:
 	case SQL_ALTER_DISABLE_ROW_SECURITY:
 	case SQL_ALTER_FORCE_ROW_SECURITY:
@@ -178,6 +179,7 @@ gw_txn_stays_local(const struct sql_stmt *stmt)
 	case SQL_STMT_DROP:
 	case SQL_STMT_GRANT:
 	case SQL_STMT_POLICY:
+	case SQL_STMT_RULE:
 	case SQL_STMT_STATISTICS:
 		return true;
 	case SQL_STMT_RENAME:
@@ -213,6 +215,7 @@ gw_txn_is_exclusive(const struct sql_stmt *stmt)
 		       stmt->u.rename.object == SQL_OBJ_CONSTRAINT;
 	case SQL_STMT_CREATE_VIEW:
 	case SQL_STMT_POLICY:
+	case SQL_STMT_RULE:
 	case SQL_STMT_TRUNCATE:
 		return true;
 	default:

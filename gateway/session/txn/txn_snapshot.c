@@ -108,7 +108,8 @@ may_restart(const struct gw_portal *p)
 	const struct sql_prepared *pr = p->plan->prepared;
 	enum sql_stmt_kind kind = p->st->stmt->kind;
 
-	if (!p->run->fresh || pr->utility || kind == SQL_STMT_EXPLAIN)
+	if (!p->run->fresh || pr->utility || kind == SQL_STMT_EXPLAIN ||
+	    pr->plan->products)
 		return false;
 	return pr->writes ? may_restart_change(p)
 			  : kind == SQL_STMT_SELECT && may_restart_query(p);

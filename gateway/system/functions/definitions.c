@@ -523,6 +523,8 @@ DEFINITION_BODY(get_expr)
 		TRY(print_default(&p, id, number, &text));
 	else if (str_eq(kind, STR("{POLICY")))
 		TRY(gw_policy_expr(&p, id, number, &text));
+	else if (str_eq(kind, STR("{RULE")))
+		TRY(gw_rule_text(&p, id, true, &text));
 	else if (str_eq(kind, STR("{PUBLICATION")))
 		TRY(gw_publication_expr(&p, id, &text));
 	else if (str_eq(kind, STR("{STATISTICS")))
@@ -577,15 +579,20 @@ DEFINITION_BODY(get_viewdef)
 	return NULL;
 }
 
-/* The only rules are those of views, and have the OID of their view. */
+/* The OID of a view's own rule is derived from that of the view. */
 DEFINITION_BODY(get_ruledef)
 {
 	struct gw_caller call;
 	struct sql_print p = {ctx->arena, &call.env, n == 2 && args[1].u.b};
 	struct gw_class c;
-	struct str query;
+	struct str query = STR_NONE;
 
 	TRY(gw_caller_of(ctx, &call));
+	TRY(gw_rule_text(&p, (uint32_t)args[0].u.i, false, &query));
+	if (query.len) {
+		ex_set_str(out, query);
+		return NULL;
+	}
 	c = gw_class_of(
 	    ctx->arena, &call.env, sql_implied_by((uint32_t)args[0].u.i));
 	if (c.kind != 'v' || c.system)

@@ -213,6 +213,8 @@ describe(struct arena *a, const struct sql_env *env, uint32_t catalog,
 	case GW_PG_ATTRDEF:
 		return default_value(a, env, oid);
 	case GW_PG_REWRITE:
+		if (cl_find(env->catalog, CL_RULE, oid))
+			return object(a, env, catalog, oid);
 		oid = sql_implied_by(oid);
 		return gw_class_by_oid(env, oid, &view) &&
 			       (view.kind == 'v' ||

@@ -3,10 +3,6 @@
 #include "gateway/system/information_schema/standard.h"
 
 static const struct gw_relation relations[] = {
-    {.oid = 12023,
-	.name = "pg_rules",
-	.columns = "schemaname name, tablename name, rulename name, definition "
-		   "text"},
     {.oid = 12090,
 	.name = "pg_prepared_xacts",
 	.columns =

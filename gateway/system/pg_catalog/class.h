@@ -142,6 +142,13 @@ struct gw_type_form gw_type_form(uint32_t type);
  * not collatable. */
 uint32_t gw_collation_oid(uint32_t type, uint32_t collation);
 
+/* ---- pg_rewrite.c ---- */
+
+struct sql_print;
+/* Prints the rule with this id, or only its condition, if there is one. */
+struct err *gw_rule_text(const struct sql_print *p, uint32_t id,
+    bool only_condition, struct str *out);
+
 /* ---- pg_policy.c ---- */
 
 /* Prints the USING or WITH CHECK condition of a policy, if there is one. */

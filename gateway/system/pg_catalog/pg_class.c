@@ -1,5 +1,5 @@
-/* pg_class, and what has one row for a relation of one kind: pg_index,
- * pg_sequence and pg_rewrite. */
+/* pg_class, and what has one row for a relation of one kind: pg_index and
+ * pg_sequence. */
 #include "gateway/schema/table_options.h"
 #include "gateway/session/context.h"
 #include "gateway/system/acl.h"
@@ -10,7 +10,6 @@
 #include "gateway/system/skaidb/index_status.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/user_type.h"
-#include "sql/bind/view.h"
 #include "sql/constraint/opclass.h"
 
 #define PAGE_BYTES        8192u
@@ -148,7 +147,9 @@ emit_class(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_char(f, "relpersistence", persistence(f, c));
 	gw_set_char(f, "relkind", c->kind);
 	gw_set_int(f, "relnatts", attribute_count(c));
-	gw_set_bool(f, "relhasrules", c->kind == 'v');
+	gw_set_bool(f, "relhasrules",
+	    c->kind == 'v' || (c->kind != 'i' && cl_rule_each(f->catalog,
+						     c->oid, &(size_t){0})));
 	gw_set_bool(f, "relhastriggers",
 	    c->kind != 'i' &&
 		cl_trigger_each(f->catalog, c->oid, &(size_t){0}));
@@ -275,7 +276,7 @@ fill_index(struct gw_fill *f)
 		   : NULL;
 }
 
-/* ---- pg_sequence, pg_rewrite ---- */
+/* ---- pg_sequence ---- */
 
 static struct err *
 emit_sequence(struct gw_fill *f, const struct gw_pg_class *c)
@@ -300,55 +301,6 @@ static struct err *
 fill_sequence(struct gw_fill *f)
 {
 	return gw_each_class(f, "seqrelid", emit_sequence);
-}
-
-/* PostgREST finds the keys behind a view here. One view that no longer binds
- * must not hide the others. */
-static struct err *
-set_action(struct gw_fill *f, const struct gw_pg_class *c)
-{
-	struct cl_view v = c->kind == 'v'
-			       ? c->object->u.view
-			       : sql_matview_as_view(f->scratch, c->table);
-	struct sql_env env = *f->env;
-	struct str tree;
-
-	env.role = 0;
-	env.refuses_policies = false;
-	if (!sql_view_target_list(f->scratch, &env, &v, &tree))
-		gw_set_str(f, "ev_action", tree);
-	return env.ex->breathe(env.ex->arg, f->arena);
-}
-
-static struct err *
-emit_rule(struct gw_fill *f, const struct gw_pg_class *c)
-{
-	if (c->kind != 'v' && !(c->object && c->kind == 'r' && c->table->query))
-		return NULL;
-	gw_set_int(f, "oid", sql_rule_oid(c->oid));
-	gw_set_text(f, "rulename", "_RETURN");
-	gw_set_int(f, "ev_class", c->oid);
-	gw_set_char(f, "ev_type", '1');
-	gw_set_char(f, "ev_enabled", 'O');
-	gw_set_bool(f, "is_instead", true);
-	gw_set_text(f, "ev_qual", "<>");
-	gw_set_text(f, "ev_action", "({QUERY :commandType 1 :targetList <>})");
-	if (c->object && gw_wants(f, "ev_action"))
-		TRY(set_action(f, c));
-	return gw_emit(f);
-}
-
-static struct err *
-fill_rewrite(struct gw_fill *f)
-{
-	struct gw_pg_class c;
-	uint32_t oid;
-
-	if (!gw_key_oid(f, "oid", &oid))
-		return gw_each_class(f, "ev_class", emit_rule);
-	return gw_class_by_oid(f->env, sql_implied_by(oid), &c)
-		   ? emit_rule(f, &c)
-		   : NULL;
 }
 
 static const struct gw_relation relations[] = {
@@ -383,10 +335,5 @@ static const struct gw_relation relations[] = {
 	.columns = "seqrelid oid!*, seqtypid oid!, seqstart int8!, "
 		   "seqincrement int8!, seqmax int8!, seqmin int8!, "
 		   "seqcache int8!, seqcycle bool!"},
-    {GW_TABLE(2618, "pg_rewrite", 10035, 10034), .fill = fill_rewrite,
-	.rows = 200,
-	.columns = "oid oid!*, rulename name!, ev_class oid!*, ev_type char!, "
-		   "ev_enabled char!, is_instead bool!, "
-		   "ev_qual pg_node_tree!, ev_action pg_node_tree!"},
 };
 GW_RELATIONS(class);

@@ -172,7 +172,7 @@ on_read_columns(struct listing *l, struct address x, const struct cl_need *need,
 {
 	bool any = false;
 
-	if (x.catalog == GW_PG_REWRITE) {
+	if (x.catalog == GW_PG_REWRITE && l->o->kind != CL_RULE) {
 		for (uint32_t i = 0; i < l->n_uses; i++)
 			if (l->uses[i].relation == on->id) {
 				add(l, x, address_of(on, l->uses[i].column),
@@ -181,7 +181,7 @@ on_read_columns(struct listing *l, struct address x, const struct cl_need *need,
 			}
 		return any;
 	}
-	if (on->kind == CL_TABLE)
+	if (on->kind == CL_TABLE || l->o->kind == CL_RULE)
 		any = on_used_columns(l, x, need, on);
 	return any || cl_object_relation(l->f->catalog, l->o) == on;
 }

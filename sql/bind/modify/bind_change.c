@@ -1,30 +1,38 @@
 /* Binds data changes as statements and as WITH queries. */
 #include "cluster/feature.h"
 #include "sql/bind/change.h"
+#include "sql/bind/modify/rule.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/stored.h"
 #include "sql/rewrite/target.h"
 
 struct err *
-sql_bind_change(
-    struct sql_bind *b, const struct sql_stmt *s, struct sql_change **out)
+sql_bind_change(struct sql_bind *b, const struct sql_stmt *s,
+    struct sql_rewriting *w, struct sql_change **out)
 {
+	const struct sql_rule *reader = w ? w->reader : NULL;
+	const struct sql_change empty = {.kind = s->kind,
+	    .rewriting = w,
+	    .is_source = reader != NULL,
+	    .source_of = reader && reader->relation ? reader->relation->id : 0};
+
+	*out = arena_dup(b->arena, &empty, sizeof empty);
 	switch (s->kind) {
 	case SQL_STMT_INSERT:
-		TRY(sql_bind_insert(b, s->u.insert, out));
+		TRY(sql_bind_insert(b, s->u.insert, *out));
 		break;
 	case SQL_STMT_UPDATE:
-		TRY(sql_bind_update(b, s->u.update, out));
+		TRY(sql_bind_update(b, s->u.update, *out));
 		break;
 	case SQL_STMT_DELETE:
-		TRY(sql_bind_delete(b, s->u.del, out));
+		TRY(sql_bind_delete(b, s->u.del, *out));
 		break;
 	default:
-		ASSERT(s->kind == SQL_STMT_MERGE);
+		ASSERT(s->kind == SQL_STMT_MERGE && !w);
 		TRY(sql_bind_merge(b, s->u.merge, out));
+		(*out)->kind = s->kind;
 	}
-	(*out)->kind = s->kind;
-	return sql_series_check_change(b->arena, *out);
+	return empty.is_source ? NULL : sql_series_check_change(b->arena, *out);
 }
 
 const struct sql_with *
@@ -59,6 +67,8 @@ struct err *
 sql_bind_writing_cte(struct sql_bind *b, struct sql_bound_cte *cte)
 {
 	const struct sql_cte *ast = cte->ast;
+	const struct sql_product *product;
+	struct sql_plan bound = {0};
 
 	if (ast->query->kind == SQL_STMT_MERGE)
 		TRY(sql_stored_need_level(
@@ -68,7 +78,12 @@ sql_bind_writing_cte(struct sql_bind *b, struct sql_bound_cte *cte)
 				  "WITH clause containing a data-modifying "
 				  "statement must be at the top level"),
 		    ast->position);
-	return sql_bind_change(b, ast->query, &cte->change);
+	TRY(sql_apply_rules_in_with(b, ast->query, &product));
+	if (!product)
+		return sql_bind_change(b, ast->query, NULL, &cte->change);
+	TRY(sql_bind_product(b, product, &bound));
+	cte->change = bound.change;
+	return NULL;
 }
 
 /* A scan gives the key and the stamp of each row of a relation that has a lock

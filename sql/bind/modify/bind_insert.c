@@ -2,6 +2,7 @@
 #include "sql/bind/breathe.h"
 #include "sql/bind/change.h"
 #include "sql/bind/modify/always.h"
+#include "sql/bind/modify/rule.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
@@ -303,6 +304,13 @@ query_part(struct sql_bind *b, struct sql_change *ch, const struct named *cols,
 	return insert_part(&c, ch->table, cols, i, ch->values);
 }
 
+/* The rows that the action of a rule joins; NULL for another statement. */
+static struct sql_rule_rows *
+rule_rows(const struct sql_change *ch)
+{
+	return ch->rewriting ? ch->rewriting->rows : NULL;
+}
+
 /* Any other query: its row is computed first and coerced after. */
 static struct err *
 insert_query(struct sql_bind *b, struct sql_change *ch,
@@ -311,6 +319,8 @@ insert_query(struct sql_bind *b, struct sql_change *ch,
 	const struct cl_table *t = ch->table;
 	struct sql_query *q;
 
+	if (rule_rows(ch))
+		rule_rows(ch)->reader = s->source;
 	b->keep_unknown = true;
 	TRY(sql_bind_select(b, NULL, s->source, &q));
 	TRY(count_matches(b, s, cols, n_cols, q->n_visible,
@@ -383,22 +393,24 @@ insert_source(struct sql_bind *b, struct sql_change *ch,
 		ch->targets[i] =
 		    cols[i].col ? (uint32_t)(cols[i].col - ch->table->columns)
 				: UINT32_MAX;
-	if (!s->source) {
-		ch->query = none;
-		none->kind = SQL_SELECT_VALUES;
-		none->n_rows = 1;
-		none->rows = NEW(b->arena, struct expr **);
-		return NULL;
-	}
-	if (!is_plain_values(s->source))
+	if (s->source && !is_plain_values(s->source))
 		return insert_query(b, ch, s, cols, n_cols);
+	if (rule_rows(ch))
+		sql_join_rule_rows(b, none, rule_rows(ch));
+	if (!s->source) {
+		ch->query = NEW(b->arena, struct sql_query);
+		ch->query->kind = SQL_SELECT_VALUES;
+		ch->query->n_rows = 1;
+		ch->query->rows = NEW(b->arena, struct expr **);
+		return sql_rule_values(b, ch, none);
+	}
 	c.sets = s->source->n_values == 1;
 	TRY(insert_values(&c, ch, s, cols, n_cols));
 	for (uint32_t i = 0; c.sets && i < ch->n_targets; i++)
 		if (sql_expr_any(ch->query->rows[0][i], sql_is_set_call, NULL))
 			return insert_query(
 			    b, ch, as_select(b->arena, s), cols, n_cols);
-	return NULL;
+	return sql_rule_values(b, ch, none);
 }
 
 /* ---- ON CONFLICT ---- */
@@ -444,7 +456,7 @@ bind_conflict(
 	const struct sql_on_conflict *oc = &s->conflict;
 	struct sql_arbiters *on = &ch->arbiters;
 
-	if (oc->action == SQL_CONFLICT_NONE)
+	if (oc->action == SQL_CONFLICT_NONE || ch->is_source)
 		return NULL;
 	if (oc->action == SQL_CONFLICT_UPDATE && !oc->n_target &&
 	    !oc->constraint)
@@ -543,15 +555,15 @@ sql_bind_merge_insert(
 	return NULL;
 }
 
-static struct err *
-bind_insert(
+struct err *
+sql_bind_insert(
     struct sql_bind *b, const struct sql_insert *s, struct sql_change *ch)
 {
 	struct named *cols;
 	uint32_t n_cols;
 	bool mapped;
 
-	ch->kind = SQL_STMT_INSERT;
+	TRY(sql_with_open(b, s->with));
 	TRY(sql_open_target(b, &s->table, ch));
 	mapped = sql_change_maps_columns(ch);
 	if (!mapped)
@@ -566,14 +578,7 @@ bind_insert(
 		sql_view_need(ch, cols[i].of_view, CL_INSERT);
 	TRY(bind_conflict(b, ch, s));
 	TRY(sql_bind_returning(b, ch, s->alias, &s->returning));
+	TRY(sql_rule_returning(b, ch));
+	TRY(sql_rule_conditions(b, ch));
 	return sql_restrict_change(b, ch);
-}
-
-struct err *
-sql_bind_insert(
-    struct sql_bind *b, const struct sql_insert *s, struct sql_change **out)
-{
-	*out = NEW(b->arena, struct sql_change);
-	TRY(sql_with_open(b, s->with));
-	return bind_insert(b, s, *out);
 }

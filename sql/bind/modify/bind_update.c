@@ -2,6 +2,7 @@
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "sql/bind/change.h"
+#include "sql/bind/modify/rule.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_column.h"
@@ -172,10 +173,8 @@ settle_joining(struct sql_bind *b, struct sql_change *ch)
 	return sql_query_locks(q) ? NULL : sql_query_bound(b, q);
 }
 
-/* INSTEAD OF triggers get whole rows of the view. The query returns its base
- * row, over which SET and RETURNING are bound. */
-static struct err *
-settle_instead(struct sql_bind *b, struct sql_query *q)
+struct err *
+sql_return_base_row(struct sql_bind *b, struct sql_query *q)
 {
 	q->n_outs = q->n_visible = q->width;
 	q->outs = NEW_N(b->arena, struct sql_out, q->width + 1);
@@ -192,12 +191,15 @@ settle_instead(struct sql_bind *b, struct sql_query *q)
 	return sql_query_bound(b, q);
 }
 
+/* INSTEAD OF triggers and rules get whole rows. The query then returns its base
+ * row, over which SET and RETURNING are bound. */
 struct err *
 sql_settle_change(struct sql_bind *b, struct sql_change *ch)
 {
+	TRY(sql_rule_conditions(b, ch));
 	TRY(sql_restrict_change(b, ch));
-	if (sql_change_is_instead(ch))
-		return settle_instead(b, ch->query);
+	if (sql_change_only_reads(ch))
+		return sql_return_base_row(b, ch->query);
 	if (ch->joining)
 		return settle_joining(b, ch);
 	if (ch->kind == SQL_STMT_DELETE)
@@ -281,7 +283,7 @@ join_if_needed(struct sql_bind *b, struct sql_change *ch,
 		joins = joins || may_become_join(where.items[i]);
 	/* Only a join tells the partition of each row. */
 	joins |= ch->query->rels[0]->partitions && !ch->current_of;
-	if (!joins || sql_change_is_instead(ch))
+	if (!joins || sql_change_only_reads(ch))
 		return;
 	ch->joining = NEW(b->arena, struct sql_joining);
 	ch->joining->actions = arena_dup(b->arena, &action, sizeof action);
@@ -292,48 +294,52 @@ join_if_needed(struct sql_bind *b, struct sql_change *ch,
 /* All but SET; DELETE is an UPDATE without it. */
 static struct err *
 bind_rows(struct sql_ectx *c, const struct sql_update *s,
-    enum sql_action_kind kind, struct sql_change **out)
+    enum sql_action_kind kind, struct sql_change *ch)
 {
 	struct sql_bind *b = c->b;
 	struct sql_exprs where = conjuncts(b, s->where);
+	struct sql_rule_rows *rows = ch->rewriting ? ch->rewriting->rows : NULL;
 
+	if (s->current_of && (ch->is_source || rows))
+		return sql_unsupported_at(b->arena, s->table.position,
+		    "WHERE CURRENT OF clauses with rules");
 	if (s->current_of && s->n_from)
 		return sql_unsupported_at(b->arena, s->table.position,
 		    "WHERE CURRENT OF clauses with FROM or USING");
 	TRY(sql_with_open(b, s->with));
-	*out = NEW(b->arena, struct sql_change);
-	(*out)->kind =
-	    kind == SQL_ACTION_UPDATE ? SQL_STMT_UPDATE : SQL_STMT_DELETE;
-	TRY(sql_bind_target(b, *out, &s->table, s->alias));
-	if (s->current_of && (*out)->views)
+	TRY(sql_bind_target(b, ch, &s->table, s->alias));
+	if (s->current_of && ch->views)
 		return ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "WHERE CURRENT OF on a view is not implemented");
-	TRY(sql_expand_target(b, *out, s->only));
-	(*out)->current_of = s->current_of;
-	c->scope->query = (*out)->query;
+	TRY(sql_expand_target(b, ch, s->only));
+	ch->current_of = s->current_of;
+	c->scope->query = ch->query;
+	if (rows)
+		sql_join_rule_rows(b, ch->query, rows);
 	TRY(sql_bind_from(b, c->scope, s->from, s->n_from));
-	join_if_needed(b, *out, kind, where);
-	(*out)->query->written_where = s->where;
-	TRY(bind_where(c, *out, where));
-	return sql_bind_returning_over(b, *out, (*out)->query, &s->returning);
+	join_if_needed(b, ch, kind, where);
+	ch->query->written_where = s->where;
+	TRY(bind_where(c, ch, where));
+	TRY(sql_bind_returning_over(b, ch, ch->query, &s->returning));
+	return sql_rule_returning(b, ch);
 }
 
 struct err *
 sql_bind_update(
-    struct sql_bind *b, const struct sql_update *s, struct sql_change **out)
+    struct sql_bind *b, const struct sql_update *s, struct sql_change *ch)
 {
 	struct sql_scope scope = {0};
 	struct sql_ectx c = {.b = b, .scope = &scope};
 
-	TRY(bind_rows(&c, s, SQL_ACTION_UPDATE, out));
+	TRY(bind_rows(&c, s, SQL_ACTION_UPDATE, ch));
 	c.clause = "UPDATE";
-	TRY(sql_bind_set(&c, *out, &s->set));
-	return sql_settle_change(b, *out);
+	TRY(sql_bind_set(&c, ch, &s->set));
+	return sql_settle_change(b, ch);
 }
 
 struct err *
 sql_bind_delete(
-    struct sql_bind *b, const struct sql_delete *s, struct sql_change **out)
+    struct sql_bind *b, const struct sql_delete *s, struct sql_change *ch)
 {
 	struct sql_scope scope = {0};
 	struct sql_ectx c = {.b = b, .scope = &scope};
@@ -347,8 +353,8 @@ sql_bind_delete(
 	    .current_of = s->current_of,
 	    .returning = s->returning};
 
-	TRY(bind_rows(&c, &rows, SQL_ACTION_DELETE, out));
-	return sql_settle_change(b, *out);
+	TRY(bind_rows(&c, &rows, SQL_ACTION_DELETE, ch));
+	return sql_settle_change(b, ch);
 }
 
 struct err *

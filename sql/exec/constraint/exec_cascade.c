@@ -1,6 +1,7 @@
 /* What becomes of children when the key that they refer to goes: they follow
  * it, or lose it. */
 #include "base/map.h"
+#include "cluster/oid.h"
 #include "expr/table.h"
 #include "sql/bind/modify/always.h"
 #include "sql/constraint/foreign_loose.h"
@@ -167,6 +168,34 @@ assigned_by(struct sql_exec *x, const struct sql_gone *g)
 	return *assigned;
 }
 
+/* PostgreSQL runs an action as a statement, which the child's rules rewrite. */
+static struct err *
+check_no_rule(struct sql_exec *x, struct arena *a, const struct sql_gone *g)
+{
+	const struct sql_foreign *k = g->tie->k;
+	const struct cl_catalog *c = x->env->catalog;
+	const uint32_t event = !g->next && k->f->on_delete == CL_CASCADE
+				   ? CL_TRIGGER_DELETE
+				   : CL_TRIGGER_UPDATE;
+	const struct cl_table *t;
+	const struct cl_rule *r;
+
+	if (!cl_kind_count(c, CL_RULE))
+		return NULL;
+	t = sql_declaring_table(c, k);
+	for (size_t at = 0; (r = cl_rule_each(c, cl_table_oid(t), &at));)
+		if (r->event == event && cl_rule_is_enabled(r, x->env->replica))
+			return err_hint(ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+					    "the action of foreign key "
+					    "\"%.*s\" cannot apply "
+					    "rule \"%.*s\" of table \"%.*s\"",
+					    STR_FMT(k->f->name),
+					    STR_FMT(r->name), STR_FMT(t->name)),
+			    "Change the referencing rows first, or use a "
+			    "trigger instead of the rule.");
+	return NULL;
+}
+
 /* The child as it is to be; none when it goes with its parent. *keep is false
  * if a trigger skips it. */
 static struct err *
@@ -179,6 +208,7 @@ act(struct sql_exec *x, struct arena *a, const struct sql_gone *g,
 	struct val *next;
 	size_t size;
 
+	TRY(check_no_rule(x, a, g));
 	if (!g->next && k->f->on_delete == CL_CASCADE)
 		return sql_fire_before_row(ts, a, e, keep);
 	next = arena_dup(a, e->old, t->n_columns * sizeof *next);

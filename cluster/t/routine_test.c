@@ -125,6 +125,14 @@ static const struct sample {
 	     .roles = ids,
 	     .visible = &one}},
 	"81 14 0170 2a  63 00 01 03  64 00" ONE "00"},
+    {{.kind = CL_RULE,
+	 .u.rule = {.relation = 20,
+	     .name = STR("r"),
+	     .event = CL_TRIGGER_INSERT,
+	     .enabled = 'A',
+	     .instead = true,
+	     .definition = {.text = STR("1")}}},
+	"01 14 0172 04 41 01" ONE},
     {{.kind = CL_STATISTICS,
 	 .u.statistics = {.schema = 7,
 	     .owner = 10,
@@ -176,7 +184,8 @@ objects_match_their_vectors(void)
 		MUST(!cl_object_decode(
 		    arena, s->o.kind, 1, vec_unhex(s->hex), &back));
 		CHECK(cl_object_level(&back) ==
-		      (back.kind == CL_COUNTER ? CL_FEATURE_STORED_SERIAL
+		      (back.kind == CL_COUNTER   ? CL_FEATURE_STORED_SERIAL
+			  : back.kind == CL_RULE ? CL_FEATURE_RULES
 			  : back.kind >= CL_STATISTICS ||
 				  (back.kind == CL_TABLE &&
 				      (back.u.table.n_parents ||

@@ -47,6 +47,12 @@ create table mooring (code text, during int4range,
     exclude using gist (during with &&) include (code) where (code <> '') deferrable,
     exclude (folded_code(code) with =));
 insert into mooring values ('a', '[1,3)'), ('B', '[3,5)');
+create view berth as select upper(code) as code from mooring;
+create rule moor as on insert to berth do instead insert into mooring values (new.*) returning upper(code);
+create rule keep as on delete to mooring where old.code <> 'a' do instead (update mooring set code = '' where code = old.code; select 1);
+create rule tell as on update to mooring do also notify moorings;
+alter table mooring disable rule tell;
+comment on rule keep on mooring is 'a rule';
 
 -- The types and operators of extensions, in a schema that is not on the path.
 create schema extensions;

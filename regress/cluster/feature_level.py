@@ -25,6 +25,7 @@ DEFINITIONS = (
     "create trigger same before update on t for each row "
     "execute function suppress_redundant_updates_trigger()",
     "create policy few on t using (k < 2)",
+    "create rule never as on delete to t do instead nothing",
     "alter table t enable row level security",
     "alter table t force row level security",
     "create table p (k int primary key) partition by list (k)",

@@ -34,12 +34,13 @@ create table said_1 partition of said for values in (1);
 create trigger louder before insert on said for each row execute function louder();
 create policy short on said using (length(word) < 9);
 insert into said values (1, 'hello');
+create rule kept as on delete to said do instead update item set k = old.id;
 """
 CONTENT = ("select * from item order by id", "select * from part order by id",
            "select * from heat order by ts", "select * from said",
            "select pg_get_functiondef('louder'::regproc)",
            "select pg_get_triggerdef(oid) from pg_trigger where tgname = 'louder' "
-           "order by 1", "select * from pg_policies",
+           "order by 1", "select * from pg_policies", "select * from pg_rules",
            "select rolname, rolpassword from pg_authid order by 1",
            "select setconfig from pg_db_role_setting",
            "select has_table_privilege('ann', 'item', 'select')")

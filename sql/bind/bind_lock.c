@@ -101,7 +101,7 @@ lock_rel(struct sql_bind *b, struct sql_query *q, const struct sql_locking *l,
 	const char *name = sql_lock_name(l->strength);
 	bool table = r->kind == SQL_REL_TABLE;
 
-	if (r->cte || (!table && r->kind != SQL_REL_QUERY))
+	if (r->cte || r->of_rule || (!table && r->kind != SQL_REL_QUERY))
 		return at ? no_rows_of_its_own(b, r, name, at->position) : NULL;
 	/* Every role may read pg_largeobject_metadata. */
 	if (table && sql_schema_is_hidden(

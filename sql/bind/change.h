@@ -59,7 +59,8 @@ struct err *sql_bind_target(struct sql_bind *b, struct sql_change *ch,
 /* Makes the change reach the partitions or children of its target. */
 struct err *sql_expand_target(
     struct sql_bind *b, struct sql_change *ch, bool only);
-/* Completes a plain query, so that it returns its base row. */
+/* Completes a plain query, so that it returns its base row. q->outs has room
+ * for one more. */
 struct err *sql_return_base_row(struct sql_bind *b, struct sql_query *q);
 /* Completes an UPDATE, DELETE or MERGE whose clauses are all bound. */
 struct err *sql_settle_change(struct sql_bind *b, struct sql_change *ch);

@@ -103,7 +103,8 @@ struct sql_rel {
 	uint32_t used_cap;
 	/* A boolean that is NULL where an outer join found no row here. */
 	struct sql_rel_col mark;
-	bool cte; /* a query by a name that WITH gave it, or part of one */
+	bool of_rule; /* the rows behind OLD and NEW, which FOR UPDATE leaves */
+	bool cte;     /* a query by a name that WITH gave it, or part of one */
 	/* FOR UPDATE and its like: the row's key and stamp are at lock_pos of
 	 * the base row, and after it. */
 	enum sql_row_lock lock;

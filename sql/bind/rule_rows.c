@@ -94,6 +94,7 @@ sql_join_rule_rows(
 
 	rows->joined = NEW_N(b->arena, struct expr *, r ? r->n_cols + 1 : 1);
 	if (r) {
+		r->of_rule = true;
 		sql_rel_append(b, q, r);
 		sql_from_append(b, q, sql_leaf_of(b, r));
 		for (uint32_t i = 0; i < r->n_cols; i++)

@@ -125,6 +125,12 @@ uint32_t sql_instead_events(
  * that column. */
 uint32_t sql_updatable_events(struct arena *a, const struct sql_env *env,
     const struct cl_object *o, uint32_t column, bool triggers);
+/* The standard calls a view or column updatable if it takes both of these. */
+static inline bool
+sql_is_updatable(uint32_t events)
+{
+	return events & CL_TRIGGER_UPDATE && events & CL_TRIGGER_DELETE;
+}
 /* "local", "cascaded", or empty without a check option. */
 struct str sql_view_check_option(const struct cl_view *v);
 

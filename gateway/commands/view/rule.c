@@ -78,7 +78,12 @@ change(struct gw_change *ch, struct command *c, const struct cl_object *on)
 	struct cl_object o;
 
 	if (on->kind == CL_VIEW && strcmp(s->name, VIEW_RULE) == 0)
-		return ERR(ch->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		return ERR(ch->arena,
+		    s->command == SQL_RULE_DROP
+			? ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST
+		    : s->command == SQL_RULE_RENAME
+			? ERRCODE_INVALID_OBJECT_DEFINITION
+			: ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "the rule that defines view \"%.*s\" cannot be changed",
 		    STR_FMT(relation));
 	ch->nothing = c->skipped = !old && s->if_exists;

@@ -64,8 +64,7 @@ BODY(column_is_updatable)
 	if (args[1].u.i > 0)
 		TRY(events_of(
 		    ctx, args[0], (uint32_t)args[1].u.i, args[2].u.b, &events));
-	ex_set_bool(
-	    out, events & CL_TRIGGER_UPDATE && events & CL_TRIGGER_DELETE);
+	ex_set_bool(out, sql_is_updatable(events));
 	return NULL;
 }
 

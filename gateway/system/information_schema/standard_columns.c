@@ -212,9 +212,9 @@ emit_column(struct gw_fill *f, const struct gw_class *c,
 	gw_set_text(f, "is_generated", column->generated ? "ALWAYS" : "NEVER");
 	if (gw_wants(f, "is_updatable"))
 		gw_set_yes(f, "is_updatable",
-		    c->object && sql_updatable_events(f->scratch, f->env,
-				     c->object, attnum, false) &
-				     CL_TRIGGER_UPDATE);
+		    c->object &&
+			sql_is_updatable(sql_updatable_events(
+			    f->scratch, f->env, c->object, attnum, false)));
 	return gw_emit(f);
 }
 

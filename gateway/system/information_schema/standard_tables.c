@@ -54,7 +54,7 @@ emit_view(struct gw_fill *f, const struct gw_class *c)
 					   : "CASCADED");
 	if (gw_wants(f, "is_updatable") || gw_wants(f, "is_insertable_into"))
 		events = events_of(f, c);
-	gw_set_yes(f, "is_updatable", events & CL_TRIGGER_UPDATE);
+	gw_set_yes(f, "is_updatable", sql_is_updatable(events));
 	gw_set_yes(f, "is_insertable_into", events & CL_TRIGGER_INSERT);
 	events = v ? sql_instead_events(f->catalog, v) : 0;
 	gw_set_yes(f, "is_trigger_updatable", events & CL_TRIGGER_UPDATE);

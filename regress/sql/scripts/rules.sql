@@ -190,6 +190,13 @@ select tableoid::regclass, * from part order by id;
 create table bell (id int);
 create rule ring as on insert to bell do instead select new.id * 2 as doubled;
 insert into bell values (1), (2);
+create rule lock as on update to bell do instead select id from box where id = 1 for update;
+update bell set id = 1;
+create table pair (n serial, id int, side text);
+create rule pairs as on update to city do also insert into pair (id, side) values (old.id, old.name), (new.id, new.name);
+update city set name = upper(name);
+select count(*) from pair a join pair b on b.n = a.n + 1 and b.id = a.id and b.side = upper(a.side);
+update city set name = initcap(name);
 create rule tell as on delete to bell do also notify bell, 'rung';
 delete from bell;
 

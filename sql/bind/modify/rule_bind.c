@@ -285,26 +285,29 @@ sql_rule_conditions(struct sql_bind *b, struct sql_change *ch)
 
 /* ---- VALUES and RETURNING of an action ---- */
 
-/* Joins the numbers of n rows to q, and returns their column. */
-static struct expr *
-row_number(struct sql_bind *b, struct sql_query *q, uint32_t n)
+/* Replaces *q by a query that repeats each of its rows n times in turn. The
+ * base row stays, and gains *number, which counts from 0. */
+static struct err *
+repeat_rows(
+    struct sql_bind *b, struct sql_query **q, uint32_t n, struct expr **number)
 {
-	struct sql_query *numbers = NEW(b->arena, struct sql_query);
-	struct sql_rel *r;
+	const uint32_t types[2] = {EX_INT8, EX_INT8}, width = (*q)->width;
+	struct expr **bounds = NEW_N(b->arena, struct expr *, 2);
+	const struct ex_func *f;
+	struct sql_out *counter;
 
-	numbers->kind = SQL_SELECT_VALUES;
-	numbers->n_visible = numbers->width = 1;
-	numbers->n_rows = n;
-	numbers->rows = NEW_N(b->arena, struct expr **, n);
-	for (uint32_t i = 0; i < n; i++) {
-		numbers->rows[i] = NEW(b->arena, struct expr *);
-		numbers->rows[i][0] = ex_const(b->arena, val_int(EX_INT8, i));
-	}
-	name_values(b->arena, numbers);
-	r = sql_rel_query(b, numbers, "*VALUES*");
-	sql_rel_append(b, q, r);
-	sql_from_append(b, q, sql_leaf_of(b, r));
-	return sql_rel_expr(b, q, r, 0, 0);
+	bounds[0] = ex_const(b->arena, val_int(EX_INT8, 0));
+	bounds[1] = ex_const(b->arena, val_int(EX_INT8, n - 1));
+	TRY(ex_find_func(b->arena, STR("generate_series"), types, 2, &f));
+	TRY(sql_return_base_row(b, *q));
+	counter = &(*q)->outs[width];
+	counter->name = "?column?";
+	TRY(sql_make_call(b, f, bounds, 2, 0, &counter->expr));
+	(*q)->n_outs = (*q)->n_visible = width + 1;
+	(*q)->returns_sets = true;
+	TRY(sql_wrap_query(b, q));
+	*number = (*q)->outs[width].expr;
+	return NULL;
 }
 
 /* CASE WHEN number = 0 THEN the first row's value ... END. */
@@ -336,18 +339,22 @@ struct err *
 sql_rule_values(struct sql_bind *b, struct sql_change *ch, struct sql_query *q)
 {
 	const struct sql_query *given = ch->query;
-	struct expr **values = given->rows[0], *number;
+	struct expr *number;
 
 	if (!q->n_rels)
 		return NULL;
-	if (given->n_rows > 1) {
-		number = row_number(b, q, given->n_rows);
-		values = NEW_N(b->arena, struct expr *, ch->n_targets + 1);
-		for (uint32_t i = 0; i < ch->n_targets; i++)
-			TRY(choose_value(b, given, i, number, &values[i]));
-	}
 	ch->query = q;
-	return return_values(b, q, values, ch->n_targets);
+	if (given->n_rows == 1)
+		return return_values(b, q, given->rows[0], ch->n_targets);
+	TRY(repeat_rows(b, &ch->query, given->n_rows, &number));
+	q = ch->query;
+	q->n_outs = q->n_visible = ch->n_targets;
+	q->outs = NEW_N(b->arena, struct sql_out, q->n_outs + 1);
+	for (uint32_t i = 0; i < q->n_outs; i++) {
+		q->outs[i].name = "?column?";
+		TRY(choose_value(b, given, i, number, &q->outs[i].expr));
+	}
+	return NULL;
 }
 
 /* The expressions of an action's base row for those of its source's: the

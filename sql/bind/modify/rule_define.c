@@ -101,6 +101,10 @@ bind_action(
 					"have SELECT, INSERT, UPDATE, or "
 					"DELETE actions")
 			   : NULL;
+	if (action->kind == SQL_STMT_SELECT &&
+	    action->u.select->kind == SQL_SELECT_VALUES)
+		return sql_unsupported_at(a, action->u.select->position,
+		    "VALUES statements in rules");
 	b->ctes = NULL;
 	TRY(sql_bind_action(b, action, &w, &plan));
 	if (event == SQL_STMT_INSERT && w.rows->read[SQL_OLD]->privileges)

@@ -364,6 +364,8 @@
 /* Gateways have the functions that bundled scripts call, and nodes keep the
  * term of an extension (gateway/txn/term.h). */
 #define CL_FEATURE_BUNDLED_EXTENSIONS 12u
+/* Indexes and generated columns may have calls of ex_is_nearly_immutable. */
+#define CL_FEATURE_NEARLY_IMMUTABLE 12u
 /* CL_RULE. */
 #define CL_FEATURE_RULES 12u
 

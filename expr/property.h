@@ -35,6 +35,9 @@ enum ex_property {
 	EX_SEES_WRITES = 1 << 14, /* those of the calling statement */
 	EX_RUNS_STATEMENTS = 1 << 15,
 
+	/* It is stable here, but immutable in PostgreSQL (fold.h). */
+	EX_NEARLY_IMMUTABLE = 1 << 16,
+
 	/* The result depends on which characters are letters or have case: by
 	 * the collation of the arguments, or by the locale of the database.
 	 * Such a function has a variant (ex_utf8_variant). */

@@ -4,6 +4,7 @@
 #include "base/guard.h"
 #include "expr/array/array_int.h"
 #include "expr/geometry/shape.h"
+#include "expr/routines.h"
 
 /* ---- input ---- */
 
@@ -14,6 +15,7 @@ struct reader {
 	struct ex_dims dims; /* as found; a length of 0 is not known yet */
 	enum ex_null_word null_word;
 	char delimiter;
+	bool takes_empty, has_empty; /* sub-arrays, as PostgreSQL 17 does */
 	int depth;
 	int32_t count[EX_DIMS_MAX]; /* members of each open level */
 	struct buf texts;           /* the elements, as items of type text */
@@ -184,6 +186,8 @@ ragged(const struct reader *r)
 static struct err *
 read_member(struct reader *r)
 {
+	bool empty;
+
 	for (skip_space(r); peek(r) == '{'; skip_space(r)) {
 		if (r->depth == r->dims.n && r->count[r->depth - 1] > 0)
 			return unexpected(r);
@@ -192,12 +196,18 @@ read_member(struct reader *r)
 		(void)accept(r, '{');
 		r->count[r->depth++] = 0;
 	}
-	if (!peek(r) || peek(r) == '}' || peek(r) == r->delimiter)
+	empty = r->takes_empty && peek(r) == '}' && !r->count[r->depth - 1];
+	if (!empty && (!peek(r) || peek(r) == '}' || peek(r) == r->delimiter))
 		return unexpected(r);
+	if (r->dims.n && empty != r->has_empty)
+		return ragged(r);
+	r->has_empty = empty;
 	if (!r->dims.n)
 		r->dims.n = r->depth;
 	if (r->depth != r->dims.n)
 		return r->count[r->depth - 1] ? unexpected(r) : ragged(r);
+	if (empty)
+		return NULL;
 	r->count[r->depth - 1]++;
 	return read_element(r);
 }
@@ -254,6 +264,8 @@ read_array(struct reader *r)
 	(void)accept(r, '{');
 	TRY(read_contents(r));
 	r->whole = text;
+	if (r->has_empty)
+		r->dims = (struct ex_dims){0};
 	for (int i = 0; i < r->dims.n; i++)
 		r->dims.lower[i] = given.n ? given.lower[i] : 1;
 	if (given.n && !ex_dims_equal(&given, &r->dims))
@@ -270,6 +282,7 @@ ex_array_in(struct arena *a, const struct ex_env *env, struct str text,
 	    .whole = text,
 	    .rest = text,
 	    .delimiter = ex_array_delimiter(ex_type_elem(out->type)),
+	    .takes_empty = ex_follows_17(env),
 	    .null_word = env ? env->null_word : EX_NULL_IS_NULL};
 	struct ex_array_builder b;
 	struct cur texts;

@@ -973,7 +973,7 @@ static const struct ex_func funcs[] = {
     FN(2025, "timestamp", date_time, TS, D, T),
     FN_STABLE(1176, "timestamptz", date_time_tz, TZ, D, T),
     FN(2058, "age", ts_age, IV, TS, TS),
-    FN_STABLE(1199, "age", tstz_age, IV, TZ, TZ),
+    FN_STABLE_IS(EX_NEARLY_IMMUTABLE, 1199, "age", tstz_age, IV, TZ, TZ),
     FN_STABLE(2059, "age", ts_age_today, IV, TS),
     FN_STABLE(1386, "age", tstz_age_today, IV, TZ),
     FN(1295, "justify_days", justify_days, IV, IV),

@@ -726,8 +726,8 @@ static const struct ex_func funcs[] = {
 	EX_TIMESTAMP),
     FN_STABLE_IS(EX_CHECKS_FIRST, 1217, "date_trunc", trunc_tstz,
 	EX_TIMESTAMPTZ, TXT, EX_TIMESTAMPTZ),
-    FN_STABLE_IS(EX_CHECKS_FIRST, 1284, "date_trunc", trunc_tstz,
-	EX_TIMESTAMPTZ, TXT, EX_TIMESTAMPTZ, TXT),
+    FN_STABLE_IS(EX_CHECKS_FIRST | EX_NEARLY_IMMUTABLE, 1284, "date_trunc",
+	trunc_tstz, EX_TIMESTAMPTZ, TXT, EX_TIMESTAMPTZ, TXT),
     FN_IS(EX_CHECKS_FIRST, 1218, "date_trunc", trunc_interval, EX_INTERVAL, TXT,
 	EX_INTERVAL),
 };

@@ -34,6 +34,28 @@ BODY(checked_size)
 	return NULL;
 }
 
+/* About what a scan reads from the cache. */
+#define ROWS_PER_MS 1000
+
+BODY(share_of_time)
+{
+	const double rows = args[1].null ? 0 : (double)args[1].u.i;
+	double wanted;
+
+	UNUSED(n);
+	if (args[0].null)
+		return ERR(ctx->arena, ERRCODE_INVALID_TABLESAMPLE_ARGUMENT,
+		    "TABLESAMPLE parameter cannot be null");
+	if (!(args[0].u.d >= 0))
+		return ERR(ctx->arena, ERRCODE_INVALID_TABLESAMPLE_ARGUMENT,
+		    "sample collection time must not be negative");
+	wanted = args[0].u.d * ROWS_PER_MS;
+	ex_set_double(out, wanted > rows ? 100
+			   : wanted > 0  ? 100 * wanted / rows
+					 : 0);
+	return NULL;
+}
+
 BODY(checked_seed)
 {
 	UNUSED(n);
@@ -91,5 +113,7 @@ static const struct ex_func funcs[] = {
 	EX_BOOL, EX_INT8, EX_FLOAT8, EX_FLOAT8),
     FN_NULLS(EX_FN_SAMPLE_SIZE, "skaidb.sample_size", checked_size,
 	EX_IMMUTABLE, EX_INT8, EX_INT8),
+    FN_NULLS(EX_FN_SAMPLE_TIME, "skaidb.sample_time", share_of_time,
+	EX_IMMUTABLE, EX_FLOAT8, EX_FLOAT8, EX_INT8),
 };
 EX_FUNCS(ex_funcs_table_sample);

@@ -13,6 +13,7 @@ enum {
 	EX_FN_IN_SAMPLE,                 /* (ctid, fraction, seed) */
 	EX_FN_IN_BLOCK_SAMPLE,           /* (integer key, fraction, seed) */
 	EX_FN_SAMPLE_SIZE,               /* checks a number of rows */
+	EX_FN_SAMPLE_TIME, /* (milliseconds, rows of the table): a percentage */
 };
 
 /* For SYSTEM, so many consecutive values of an integer key stand for a page. */

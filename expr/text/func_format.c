@@ -2,9 +2,11 @@
 #include "base/ascii.h"
 #include "base/guard.h"
 #include "base/guard_copy.h"
+#include "expr/cast_int.h"
 #include "expr/domain.h"
 #include "expr/fold.h"
 #include "expr/func_int.h"
+#include "expr/geometry/shape.h"
 #include "expr/property.h"
 #include "expr/text/text_int.h"
 
@@ -401,22 +403,26 @@ static const struct text_form {
 } text_forms[] = {
     {2003, 1258, 1}, {2004, 1258, 0}, {1285, 1283, 0}, {1290, 1289, 0}};
 
+static const struct text_form *
+find_text_form(const struct ex_func *func)
+{
+	for (size_t i = 0; i < sizeof text_forms / sizeof *text_forms; i++)
+		if (func->id == text_forms[i].id && !func->stored)
+			return &text_forms[i];
+	return NULL;
+}
+
 /* Returns NULL unless the call is of such a function and its cast immutable. */
 static const struct text_form *
 text_form_of(const struct expr *call)
 {
+	const struct text_form *f = find_text_form(call->u.func);
 	const struct ex_func *cast;
 
-	for (size_t i = 0; i < sizeof text_forms / sizeof *text_forms; i++) {
-		const struct text_form *f = &text_forms[i];
-
-		if (call->u.func->id == f->id && !call->u.func->stored &&
-		    ex_find_cast(call->args[f->arg]->type, EX_TEXT, EX_EXPLICIT,
-			&cast) &&
-		    (!cast || cast->volatility == EX_IMMUTABLE))
-			return f;
-	}
-	return NULL;
+	if (!f || !ex_find_cast(
+		      call->args[f->arg]->type, EX_TEXT, EX_EXPLICIT, &cast))
+		return NULL;
+	return !cast || cast->volatility == EX_IMMUTABLE ? f : NULL;
 }
 
 /* Spells the cast out, so that nodes and indexes can evaluate the call. */
@@ -451,6 +457,41 @@ bool
 ex_folds_to_immutable(const struct expr *e)
 {
 	return !ex_any_node(e, stays_mutable, NULL);
+}
+
+/* Their text depends on extra_float_digits or bytea_output. */
+static bool
+has_nearly_fixed_text(uint32_t type)
+{
+	return type == EX_FLOAT4 || type == EX_FLOAT8 || type == EX_BYTEA ||
+	       ex_is_shape(type);
+}
+
+bool
+ex_is_nearly_immutable(const struct expr *e, void *arg)
+{
+	const struct ex_func *f = e->node == EX_CALL ? e->u.func : NULL;
+	const struct text_form *form = f ? find_text_form(f) : NULL;
+
+	(void)arg;
+	if (!f || f->stored)
+		return false;
+	if (form || f->id == EX_FN_OUT_STABLE + f->ret)
+		return has_nearly_fixed_text(
+		    e->args[form ? form->arg : 0]->type);
+	return f->properties & EX_NEARLY_IMMUTABLE;
+}
+
+static bool
+stays_variable(const struct expr *e, void *arg)
+{
+	return stays_mutable(e, arg) && !ex_is_nearly_immutable(e, arg);
+}
+
+bool
+ex_may_be_stored(const struct expr *e)
+{
+	return !ex_any_node(e, stays_variable, NULL);
 }
 
 #define TXT EX_TEXT

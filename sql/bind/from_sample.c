@@ -1,6 +1,7 @@
 #include "sql/bind/from_sample.h"
 
 #include "cluster/hierarchy.h"
+#include "cluster/oid.h"
 #include "expr/sample/table_sample.h"
 #include "expr/scalar/integer.h"
 #include "expr/scalar/tid.h"
@@ -10,12 +11,28 @@
 #include "sql/bind/system_column.h"
 #include "sql/bind/value.h"
 
+static bool
+has_method(const struct sql_table_sample *sample, const char *name)
+{
+	return strcmp(sample->method.name, name) == 0;
+}
+
 const struct ex_extension *
 sql_sample_extension(const struct sql_table_sample *sample)
 {
-	return strcmp(sample->method.name, "system_rows") == 0
-		   ? ex_extension_named(STR("tsm_system_rows"))
+	if (has_method(sample, "system_rows"))
+		return ex_extension_named(STR("tsm_system_rows"));
+	return has_method(sample, "system_time")
+		   ? ex_extension_named(STR("tsm_system_time"))
 		   : NULL;
+}
+
+uint32_t
+sql_sample_argument_type(const struct sql_table_sample *sample)
+{
+	return has_method(sample, "system_rows")   ? EX_INT8
+	       : has_method(sample, "system_time") ? EX_FLOAT8
+						   : EX_FLOAT4;
 }
 
 static bool
@@ -48,7 +65,15 @@ check_method(struct arena *a, const struct sql_env *env,
 			"tablesample method %s requires 1 argument, not %u",
 			m->name, sample->args.n),
 		    m->position);
-	return NULL;
+	if (!sql_sample_extension(sample))
+		return NULL;
+	if (sample->seed)
+		return err_at(
+		    ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			"tablesample method %s does not support REPEATABLE",
+			m->name),
+		    m->position);
+	return sql_member_use(a, env, sql_sample_extension(sample), m->schema);
 }
 
 /* Binds (SELECT e), which is evaluated once rather than for each row. Without e
@@ -103,7 +128,7 @@ bind_unit(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
     const char *method, struct expr **out)
 {
 	const struct cl_table *t = r->table;
-	bool blocks = strcmp(method, "system") == 0 && t->n_pkey == 1 &&
+	bool blocks = strcmp(method, "bernoulli") != 0 && t->n_pkey == 1 &&
 		      !t->open && !cl_is_hierarchy(t) &&
 		      !sql_written_for(b->arena, b->env, SQL_RELEASE_9);
 
@@ -135,14 +160,6 @@ bind_rows(struct sql_bind *b, const struct sql_scope *s,
 	struct sql_select *draw;
 	struct expr *chosen;
 
-	if (sample->seed)
-		return err_at(
-		    ERR(b->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
-			"tablesample method %s does not support REPEATABLE",
-			sample->method.name),
-		    sample->method.position);
-	TRY(sql_member_use(b->arena, b->env, sql_sample_extension(sample),
-	    sample->method.schema));
 	TRY(sql_stored_expr(b->arena, STR(CHOSEN_ROWS), &tree));
 	draw = tree->u.query.select;
 	draw->from[0]->u.table.name = f->u.table.name;
@@ -151,6 +168,23 @@ bind_rows(struct sql_bind *b, const struct sql_scope *s,
 	TRY(sql_bind_expr(
 	    &c, arena_dup(b->arena, tree, sizeof *tree), &chosen));
 	r->security = sql_both(b->arena, chosen, r->security);
+	return NULL;
+}
+
+/* SYSTEM_TIME is SYSTEM, with the percentage that such a time would read. */
+static struct err *
+percentage_of_time(
+    struct arena *a, const struct cl_table *t, struct sql_expr **argument)
+{
+	const struct sql_expr *tree;
+
+	TRY(sql_stored_expr(a,
+	    str_c(arena_printf(a,
+		"skaidb.sample_time(0, pg_catalog.pg_stat_get_live_tuples(%u))",
+		cl_table_oid(t))),
+	    &tree));
+	tree->args[0] = *argument;
+	*argument = arena_dup(a, tree, sizeof *tree);
 	return NULL;
 }
 
@@ -164,6 +198,7 @@ sql_bind_sample(struct sql_bind *b, const struct sql_scope *s,
 	struct sql_ectx c = {
 	    .b = b, .scope = &outer_only, .clause = "functions in FROM"};
 	struct sql_need *need = r->need;
+	struct sql_expr *size;
 	struct expr *args[3];
 	struct err *e;
 
@@ -176,10 +211,12 @@ sql_bind_sample(struct sql_bind *b, const struct sql_scope *s,
 		return sql_unsupported_at(
 		    b->arena, f->position, "samples of time-series tables");
 	TRY(check_method(b->arena, b->env, sample));
-	if (sql_sample_extension(sample))
+	if (has_method(sample, "system_rows"))
 		return bind_rows(b, s, f, r);
-	TRY(bind_argument(
-	    &c, sample->args.items[0], EX_FN_SAMPLE_FRACTION, &args[1]));
+	size = sample->args.items[0];
+	if (has_method(sample, "system_time"))
+		TRY(percentage_of_time(b->arena, r->table, &size));
+	TRY(bind_argument(&c, size, EX_FN_SAMPLE_FRACTION, &args[1]));
 	TRY(bind_argument(&c, sample->seed, EX_FN_SAMPLE_SEED, &args[2]));
 	/* Reading the key for this purpose needs no privilege. */
 	r->need = NULL;

@@ -13,5 +13,6 @@ const struct ex_extension *sql_sample_extension(
  * the query's own conditions. r is the last relation of the scope's query. */
 struct err *sql_bind_sample(struct sql_bind *b, const struct sql_scope *s,
     const struct sql_from *f, struct sql_rel *r);
+uint32_t sql_sample_argument_type(const struct sql_table_sample *sample);
 
 #endif

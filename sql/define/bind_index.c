@@ -17,6 +17,7 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
 #include "sql/define/bind_opclass.h"
+#include "sql/define/column_expr.h"
 
 struct indexing {
 	struct sql_bind b;
@@ -70,10 +71,11 @@ encode(struct indexing *x, struct expr *e, const char *what, struct str *out,
 	struct ex_ctx ctx = {.arena = x->b.arena, .env = x->b.env->ex};
 	struct buf bytes;
 
-	if (!ex_folds_to_immutable(e))
+	if (!sql_may_be_stored(x->b.env, e))
 		return ERR(x->b.arena, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "functions in %s must be marked IMMUTABLE", what);
-	*computed = sql_expr_any(e, sql_is_stored_call, NULL);
+	*computed = sql_expr_any(e, sql_is_stored_call, NULL) ||
+		    !ex_folds_to_immutable(e);
 	/* Folded as those of queries are, which are compared with it. */
 	if (!*computed) {
 		struct expr *folded = ex_fold(&ctx, e);

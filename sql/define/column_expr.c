@@ -1,5 +1,6 @@
 #include "sql/define/column_expr.h"
 
+#include "cluster/feature.h"
 #include "cluster/oid.h"
 #include "expr/fold.h"
 #include "expr/table.h"
@@ -11,6 +12,14 @@
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
 #include "sql/constraint/author.h"
+
+bool
+sql_may_be_stored(const struct sql_env *env, const struct expr *e)
+{
+	return cl_has_level(env->catalog, CL_FEATURE_NEARLY_IMMUTABLE)
+		   ? ex_may_be_stored(e)
+		   : ex_folds_to_immutable(e);
+}
 
 static struct err *
 bind_over_row(struct sql_bind *b, const struct cl_table *t,
@@ -107,7 +116,7 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 			"its "
 			"own value."),
 		    sql_expr_position(e));
-	if (!ex_folds_to_immutable(bound))
+	if (!sql_may_be_stored(env, bound))
 		return ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
 		    "generation expression is not immutable");
 	if (!is_assignable(env, bound->type, column->type))

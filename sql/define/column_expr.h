@@ -6,6 +6,9 @@
 
 #include "sql/sql.h"
 
+/* Whether an index or a generated column may hold the values of e. */
+bool sql_may_be_stored(const struct sql_env *env, const struct expr *e);
+
 /* Checks the generation expression of a column of t, and makes its stored form.
  * Every generated column of t must have `generated` set already. */
 struct err *sql_generated_define(struct arena *a, const struct sql_env *env,

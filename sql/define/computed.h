@@ -4,7 +4,8 @@
  * calls one is *computed*: gateways evaluate its text and store the result in a
  * hidden column of the row, and the tree that the nodes get only reads that
  * column. Each such column belongs to one index. The same holds for casts to
- * domains, and for functions of users' range types. */
+ * domains, for functions of users' range types, and for the calls of
+ * ex_is_nearly_immutable. */
 #ifndef SQL_DEFINE_COMPUTED_H
 #define SQL_DEFINE_COMPUTED_H
 

@@ -7,6 +7,7 @@
 
 #include "base/guard.h"
 #include "cluster/entry_table.h"
+#include "cluster/publication.h"
 #include "cluster/scan_hints.h"
 #include "expr/index.h"
 #include "expr/index_libraries.h"
@@ -91,8 +92,25 @@ has_domain_array(const struct cl_table *t)
 	return false;
 }
 
+/* Whether the index of a computed column names a stored function. */
+static bool
+has_stored_calls(
+    const struct cl_catalog *c, const struct cl_table *t, uint32_t column)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(c, t->id, &at));)
+		for (uint32_t i = 0; i < x->n_references; i++)
+			if ((x->references[i].kind == CL_ROUTINE ||
+				x->references[i].kind == CL_OPERATOR) &&
+			    cl_ids_have(x->inputs, x->n_inputs, column))
+				return true;
+	return false;
+}
+
 /* Replaces a computed column by its expression. A statement can contain that
- * if it calls a stored function, or converts an array to that of a domain. */
+ * if it calls a stored or nearly immutable function, or converts an array to
+ * that of a domain. */
 static struct err *
 place_computed(struct placing *p, uint32_t id, struct expr **out)
 {
@@ -104,7 +122,8 @@ place_computed(struct placing *p, uint32_t id, struct expr **out)
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		ids[i] = t->columns[i].id;
-	if ((p->x->plan->calls_routines || has_domain_array(t)) &&
+	if ((p->x->plan->calls_routines || has_domain_array(t) ||
+		!has_stored_calls(p->x->env->catalog, t, id)) &&
 	    !cl_table_distrusts(t, CL_RESULT_INDEXES))
 		TRY(sql_computed_bind(p->arena, p->x->env, t, id, &e));
 	if (e)

@@ -176,7 +176,7 @@ add_sample(struct sql_printer *p, struct sql_phrase *x,
 		sql_phrase_add(p, x, "%i.", schema);
 	sql_phrase_add(p, x, "%i (%p)", s->method.name,
 	    sql_print_settled(p, sql_print_expr(p, s->args.items[0]),
-		of ? EX_INT8 : EX_FLOAT4));
+		sql_sample_argument_type(s)));
 	if (s->seed)
 		sql_phrase_add(p, x, " REPEATABLE (%p)",
 		    sql_print_settled(

@@ -90,6 +90,8 @@ reset role;
 drop owned by u_additions cascade;
 drop role u_additions;
 -- Under the locale C, immutable functions keep the results that indexes may hold.
+select '{{},{}}'::int[], '{{{}}}'::text[];
+select '{{},{1}}'::int[];
 create database additions_c template template0 locale 'C';
 \c additions_c
 select jsonb_path_query('"2020-01-02T03:04:05Z"', '$.datetime()');

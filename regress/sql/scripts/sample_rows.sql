@@ -26,3 +26,12 @@ reset search_path;
 select count(*) from some_rows;
 select pg_get_viewdef('some_rows') ~ 'TABLESAMPLE ext.system_rows \(4\)';
 drop extension tsm_system_rows;
+-- SYSTEM_TIME takes milliseconds.
+create extension tsm_system_time;
+select (select count(*) from t tablesample system_time(ms)) from (values (0), (100000)) v (ms);
+select from t tablesample system_time(-1);
+select from t tablesample system_time(null);
+select from t tablesample system_time(1) repeatable (1);
+create view in_time as select id from bare tablesample system_time('50000');
+select count(*), pg_get_viewdef('in_time') from in_time;
+drop extension tsm_system_time;

@@ -72,7 +72,7 @@ bind_target(
 	if (e)
 		return err_at(e, x->oc->target_position);
 	/* As the index has it; what is not immutable is in no index. */
-	if (ex_folds_to_immutable(*out))
+	if (ex_may_be_stored(*out))
 		*out = sql_fold(&x->exec, *out);
 	return NULL;
 }
@@ -93,7 +93,7 @@ bind_where(struct inferring *x)
 		struct expr *part = e->node == EX_AND ? e->args[i] : e;
 
 		/* What holds now only proves nothing. */
-		if (ex_folds_to_immutable(part))
+		if (ex_may_be_stored(part))
 			x->given[x->n_given++].e = sql_fold(&x->exec, part);
 	}
 	return NULL;

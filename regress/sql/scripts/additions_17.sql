@@ -89,9 +89,9 @@ select pg_terminate_backend(pg_backend_pid());
 reset role;
 drop owned by u_additions cascade;
 drop role u_additions;
--- Under the locale C, immutable functions keep the results that indexes may hold.
 select '{{},{}}'::int[], '{{{}}}'::text[];
 select '{{},{1}}'::int[];
+-- Under the locale C, immutable functions keep the results that indexes may hold.
 create database additions_c template template0 locale 'C';
 \c additions_c
 select jsonb_path_query('"2020-01-02T03:04:05Z"', '$.datetime()');

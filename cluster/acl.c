@@ -27,6 +27,8 @@ cl_acl_privileges(enum cl_acl_kind kind)
 		return CL_USAGE;
 	case CL_ACL_FUNCTION:
 		return CL_EXECUTE;
+	case CL_ACL_LARGE_OBJECT:
+		return CL_SELECT | CL_UPDATE;
 	}
 	return 0;
 }

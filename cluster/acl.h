@@ -47,7 +47,8 @@ enum cl_acl_kind {
 	CL_ACL_DATABASE = 'd',
 	CL_ACL_SCHEMA = 'n',
 	CL_ACL_TYPE = 'T',
-	CL_ACL_FUNCTION = 'f'
+	CL_ACL_FUNCTION = 'f',
+	CL_ACL_LARGE_OBJECT = 'L' /* from CL_FEATURE_POSTGRES_18 on */
 };
 
 struct cl_grant {

@@ -19,8 +19,9 @@ create_cluster(struct cl_ddl *d, const struct cl_bootstrap *how)
 		o.u.cluster.min_groups = how->min_groups;
 	o.u.cluster.ordered =
 	    how->ordered && how->level >= CL_FEATURE_ORDERED_SHARDS;
-	o.u.cluster.postgres_17 =
-	    how->postgres_17 && how->level >= CL_FEATURE_POSTGRES_17;
+	if (how->level >= (how->postgres == 18 ? CL_FEATURE_POSTGRES_18
+					       : CL_FEATURE_POSTGRES_17))
+		cl_cluster_set_postgres(&o.u.cluster, how->postgres);
 	if (how->level >= CL_FEATURE_SELF_REPAIR)
 		o.u.cluster.repair_after_s = CL_REPAIR_AFTER_S;
 	if (how->level >= CL_FEATURE_MOCK_SECRET)

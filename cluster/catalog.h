@@ -118,7 +118,8 @@ struct cl_cluster {
 	uint32_t min_groups; /* of a ranged placement; 0: one */
 	/* A node that has been down this long is declared dead. 0: never. */
 	uint32_t repair_after_s;
-	bool postgres_17; /* the version that clients see by default; else 15 */
+	/* The version that clients see by default: see cl_cluster_postgres. */
+	bool shows_17, shows_18;
 	bool maintenance; /* no node is declared dead */
 	bool ordered;     /* new tables are ordered unless they need hashing */
 	uint32_t local_index_nodes; /* plus 1; 0: the default (entry_table.h) */
@@ -135,6 +136,28 @@ struct cl_cluster {
 	 * key. It starts as that key's `salt_secret`, so no salt changes. */
 	struct str mock_secret;
 };
+
+/* The versions of PostgreSQL that a session can see. */
+#define CL_POSTGRES_VERSIONS "15, 17 or 18"
+
+static inline bool
+cl_is_postgres_version(int64_t version)
+{
+	return version == 15 || version == 17 || version == 18;
+}
+
+static inline uint32_t
+cl_cluster_postgres(const struct cl_cluster *c)
+{
+	return c->shows_18 ? 18 : c->shows_17 ? 17 : 15;
+}
+
+static inline void
+cl_cluster_set_postgres(struct cl_cluster *c, uint32_t version)
+{
+	c->shows_17 = version == 17;
+	c->shows_18 = version == 18;
+}
 
 #define CL_ALIAS_MAX     63u
 #define CL_WITNESSES_MAX 4u /* of a cluster */
@@ -278,6 +301,10 @@ struct cl_check {
 	bool inherited;  /* only its inheritance parents declare it */
 	bool no_inherit;
 	bool unfenced; /* of a domain: older writers may still commit */
+	/* It stands for a NOT NULL that CL_COL_NOT_NULL cannot express
+	 * (gateway/schema/not_null.h). */
+	bool not_null;
+	bool unenforced; /* NOT ENFORCED; it is then not validated either */
 };
 
 #define CL_COL_NOT_NULL (1u << 0)
@@ -309,10 +336,11 @@ struct cl_column {
 	 * then the value as rows store it. Empty: NULL. */
 	struct str missing;
 	struct str layouts; /* of its stored records (expr/record/stored.h) */
-	/* GENERATED ALWAYS AS (...) STORED, in the form of a CHECK condition;
-	 * NULL for an ordinary column. */
+	/* GENERATED ALWAYS AS (...), in the form of a CHECK condition; NULL for
+	 * an ordinary column. */
 	const struct cl_stored_sql *generated;
 	struct str comment, options;
+	struct str not_null; /* a list of details (gateway/schema/not_null.h) */
 	struct str acl;      /* cluster/acl.h; empty: no column privileges */
 	uint32_t statistics; /* SET STATISTICS plus 1; 0: the default */
 	uint8_t storage;     /* 'p', 'e', 'm' or 'x'; 0: that of the type */
@@ -320,6 +348,8 @@ struct cl_column {
 	bool inherited;      /* only its inheritance parents declare it */
 	/* For type name: collation 0 means the default, and not "C". */
 	bool default_collation;
+	/* Rows store NULL, and readers compute `generated`. */
+	bool is_virtual;
 };
 
 static inline bool
@@ -564,6 +594,9 @@ struct cl_index {
 	bool portable_values;
 	bool precedes_pkey; /* unique, and older than its table's primary key */
 	bool covering;      /* its entries have the columns of INCLUDE */
+	/* 'p' or 'u' if the exclusion constraint is a primary key or a unique
+	 * constraint whose last column is WITHOUT OVERLAPS; otherwise 0. */
+	uint8_t temporal;
 };
 
 enum cl_entries_state {          /* numbers are on disk */
@@ -616,7 +649,11 @@ struct cl_foreign {
 	uint32_t index; /* made for it, and goes with it; 0: none */
 	bool deferrable, initially_deferred;
 	bool child_disabled, parent_disabled; /* DISABLE TRIGGER ALL */
-	uint32_t oid;                         /* 0: its id (cluster/oid.h) */
+	/* NOT ENFORCED. Both sides are then disabled, and it is not validated.
+	 */
+	bool unenforced;
+	bool period;  /* its last column is a PERIOD */
+	uint32_t oid; /* 0: its id (cluster/oid.h) */
 	uint32_t
 	    inherited_from; /* the OID of a partitioned table's key, or 0 */
 };

@@ -211,7 +211,7 @@ static const struct field fields[] = {
     /* From here on, level 10. */
     [164] = {CL_INDEX, FLAG, IN_OBJECT(u.index.all_classes), 0},
     [165] = {CL_ROLE, TEXT, IN_OBJECT(u.role.kept_names), 0},
-    [184] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.postgres_17), 0},
+    [184] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.shows_17), 0},
     [166] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.ordered), 0},
     [167] = {CL_TABLE, FLAG, IN_OBJECT(u.table.ordered), 0},
     [168] = {CL_INDEX, FLAG, IN_OBJECT(u.index.ordered), 0},
@@ -295,6 +295,15 @@ static const struct field fields[] = {
     [321] = {COLUMN, TEXT, IN_COLUMN(layouts), 0},
     [322] = {CHECK, FLAG, offsetof(struct cl_check, unfenced), 0},
     [330] = {CL_INDEX, FLAG, IN_OBJECT(u.index.covering), 0},
+    [331] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.shows_18), 0},
+    [332] = {COLUMN, TEXT, IN_COLUMN(not_null), 0},
+    [333] = {COLUMN, FLAG, IN_COLUMN(is_virtual), 0},
+    [334] = {CHECK, FLAG, offsetof(struct cl_check, not_null), 0},
+    [335] = {CHECK, FLAG, offsetof(struct cl_check, unenforced), 0},
+    [336] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.unenforced), 0},
+    [337] = {CL_INDEX, LETTER, IN_OBJECT(u.index.temporal), 0},
+    [338] = {CL_PUBLICATION, FLAG, IN_OBJECT(u.publication.generated), 0},
+    [339] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.period), 0},
 };
 
 /* By feature level: the first tag that needs it. */

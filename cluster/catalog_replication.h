@@ -21,6 +21,7 @@ struct cl_publication {
 	struct str name;
 	uint32_t operations;
 	bool all_tables, via_root;
+	bool generated; /* publish_generated_columns = stored */
 };
 
 /* A table or a schema that a publication lists. */

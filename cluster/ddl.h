@@ -110,8 +110,8 @@ struct cl_bootstrap {
 	uint32_t slots;
 	uint32_t replication;
 	uint32_t incarnation; /* of member 1 */
-	bool postgres_17;
-	uint32_t level; /* the cluster's, and that of member 1 */
+	uint32_t postgres;    /* the version that clients see; 0: 15 */
+	uint32_t level;       /* the cluster's, and that of member 1 */
 	struct str alias, addr, zone;
 	struct str user; /* empty, or a superuser with a database of its name */
 	struct str verifier; /* of the superusers' password, or empty */

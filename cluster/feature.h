@@ -368,5 +368,7 @@
 #define CL_FEATURE_NEARLY_IMMUTABLE 12u
 /* CL_RULE. */
 #define CL_FEATURE_RULES 12u
+/* Sessions may see version 18, and objects may have its properties. */
+#define CL_FEATURE_POSTGRES_18 12u
 
 #endif

@@ -179,7 +179,10 @@ cl_function_level(uint64_t id)
 	    6212, 6215, 6216, 6219, 6220, 6221, 6222, 6223, 6273, 6274, 6276,
 	    6280, 6281, 6282, 6284, 6288, 6289, 6290, 6291, 6315, 6317, 6330,
 	    6331, 6332, 6333, 6334, 6335, 6336, 6338, 6339, 6340, 6341, 6342,
-	    6343, 6428, 6429, 6430};
+	    6343, 6348, 6349, 6350, 6362, 6363, 6364, 6365, 6367, 6368, 6369,
+	    6370, 6371, 6372, 6373, 6374, 6375, 6376, 6381, 6382, 6383, 6384,
+	    6385, 6388, 6389, 6390, 6393, 6394, 6395, 6396, 6397, 6398, 6412,
+	    6427, 6428, 6429, 6430};
 
 	if (is_listed(geometry, sizeof geometry / sizeof *geometry, id))
 		return CL_FEATURE_GEOMETRY;
@@ -206,6 +209,8 @@ cl_function_level(uint64_t id)
 		return CL_LEVEL_9;
 	if (id >= CL_FORMER_FUNCTIONS_FROM && id <= CL_FORMER_FUNCTIONS_TO)
 		return CL_FEATURE_CONVERSION;
+	if (id >= CL_FUNCTIONS_18_FROM && id <= CL_FUNCTIONS_18_TO)
+		return CL_FEATURE_POSTGRES_18;
 	if (id >= CL_FUNCTIONS_17_FROM && id <= CL_FUNCTIONS_17_TO)
 		return CL_FEATURE_EXACT_TYPES;
 	if (id >= CL_ZONED_FUNCTIONS_FROM && id <= CL_ZONED_FUNCTIONS_TO)

@@ -28,6 +28,9 @@
 /* The results of ex_form_17 (expr/corrected.h). */
 #define CL_FUNCTIONS_17_FROM 3110100u
 #define CL_FUNCTIONS_17_TO   3110199u
+/* Those of ex_form_18, and the binder's own (sql/bind/bind_int.h). */
+#define CL_FUNCTIONS_18_FROM 3110200u
+#define CL_FUNCTIONS_18_TO   3110299u
 
 /* The ids of functions that need CL_FEATURE_LOCALES. So do the ids from
  * CL_UTF8_VARIANTS on (ex_utf8_variant). */

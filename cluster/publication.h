@@ -37,6 +37,13 @@ struct cl_replica_identity {
 };
 struct cl_replica_identity cl_replica_identity(
     const struct cl_catalog *c, const struct cl_table *t);
+/* `stored`: the publication has publish_generated_columns. */
+static inline bool
+cl_column_is_published(const struct cl_column *c, bool stored)
+{
+	return !c->generated || (stored && !c->is_virtual);
+}
+
 bool cl_ids_have(const uint32_t *ids, uint32_t n, uint32_t id);
 
 /* Whether the entry, which may be NULL, publishes the column with this id. */

@@ -15,6 +15,8 @@
 #define EX_FN_POWER_17         (CL_FUNCTIONS_17_FROM + 1)
 #define EX_FN_POW_17           (CL_FUNCTIONS_17_FROM + 2)
 #define EX_FN_WIDTH_BUCKET_17  (CL_FUNCTIONS_17_FROM + 3)
+/* The seven casts of jsonb, in the order of ex_form_18. */
+#define EX_FN_JSONB_CASTS_18 CL_FUNCTIONS_18_FROM
 
 struct ex_func;
 struct expr;
@@ -23,9 +25,10 @@ struct expr;
  * has reached, makes it call the corrected one. `catalog` may be NULL. */
 void ex_correct_call(const struct cl_catalog *catalog, struct expr *e);
 
-/* Where PostgreSQL 15 and 17 compute different results, each version has its
+/* Where versions of PostgreSQL compute different results, each version has its
  * own function. SQL names that of 15. These return f if there is no other. */
 const struct ex_func *ex_form_17(const struct ex_func *f);
+const struct ex_func *ex_form_18(const struct ex_func *f);
 const struct ex_func *ex_form_15(const struct ex_func *f);
 
 #endif

@@ -178,6 +178,13 @@ struct ex_cast {
 	enum ex_coercion least; /* the weakest context that applies it */
 	uint32_t func;          /* 0: the bytes stay the same */
 };
+/* Whether it is a cast between integers and bytea, which version 18 has added.
+ * Users may define these, and their casts come first. */
+static inline bool
+ex_cast_is_recent(const struct ex_cast *k)
+{
+	return k->func >= 6367 && k->func <= 6372;
+}
 /* Ids of the casts of arrays and records, to the type of the call. */
 #define EX_FN_CAST_ARRAY        1400002u
 #define EX_FN_CAST_ARRAY_STABLE 1400003u

@@ -497,6 +497,18 @@ ex_index_same_rows(struct arena *a, const struct ex_index *x,
 /* ---- entry rows ---- */
 
 static struct err *
+empty_period(struct arena *a, const struct ex_index *x)
+{
+	const struct cl_column *c = cl_table_column_id(
+	    x->table, x->index->columns[x->index->n_columns - 1].column);
+
+	return ERR(a, ERRCODE_CHECK_VIOLATION,
+	    "empty WITHOUT OVERLAPS value found in column \"%.*s\" in relation "
+	    "\"%.*s\"",
+	    STR_FMT(c ? c->name : STR("?")), STR_FMT(x->table->name));
+}
+
+static struct err *
 put_exclusion_entry(struct arena *a, const struct ex_index *x,
     const struct val *vals, struct str pk, struct ex_entry *out)
 {
@@ -512,8 +524,11 @@ put_exclusion_entry(struct arena *a, const struct ex_index *x,
 		TRY(ex_equality_key(
 		    a, x->index->columns[i].locale, &columns[i]));
 	}
-	if (!in || !(out->vals = ex_footprint_entry(a, x->index, columns, pk)))
+	if (!in)
 		return NULL;
+	out->vals = ex_footprint_entry(a, x->index, columns, pk);
+	if (!out->vals)
+		return x->index->temporal ? empty_period(a, x) : NULL;
 	buf_init(&key, a);
 	ex_table_key_prefix(&key, t, out->vals, t->n_pkey);
 	out->key = buf_view(&key);

@@ -37,8 +37,8 @@ of_function(const struct ex_func *f)
 		const char *part; /* of the name */
 		unsigned libraries;
 	} users[] = {{"normalize", EX_LIBRARY_ICU},
-	    {"convert_", EX_LIBRARY_ICU}, {"pg_trgm.", EX_LIBRARY_ICU},
-	    {"to_tsvector", EX_LIBRARY_STEMMER},
+	    {"convert_", EX_LIBRARY_ICU}, {"skaidb.collated_", EX_LIBRARY_ICU},
+	    {"pg_trgm.", EX_LIBRARY_ICU}, {"to_tsvector", EX_LIBRARY_STEMMER},
 	    {"to_tsquery", EX_LIBRARY_STEMMER},
 	    {"ts_lexize", EX_LIBRARY_STEMMER},
 	    {"ts_headline", EX_LIBRARY_STEMMER},

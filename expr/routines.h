@@ -33,19 +33,22 @@ struct ex_routines {
 	 * speculatively returns an error to prevent it. May be NULL. */
 	struct err *(*admit)(void *arg, struct arena *a, unsigned properties);
 	const struct ex_authors *authors; /* may be NULL */
-	/* Whether the innermost running routine, or else the session, follows
-	 * the rules of PostgreSQL 17 (sql/bind/version.h). May be NULL. */
-	bool (*follows_17)(const struct ex_routines *self, void *arg);
+	/* The version of PostgreSQL whose rules the innermost running routine,
+	 * or else the session, follows (sql/bind/version.h). May be NULL. */
+	uint32_t (*version)(const struct ex_routines *self, void *arg);
 	/* The innermost running routine, or NULL. May be NULL. */
 	const struct cl_routine *(*running)(
 	    const struct ex_routines *self, void *arg);
+	/* Changes the role as SECURITY DEFINER does. May be NULL. */
+	const struct ex_authors *definers;
 };
 
-static inline bool
-ex_follows_17(const struct ex_env *env)
+static inline uint32_t
+ex_rules_version(const struct ex_env *env)
 {
-	return env && env->routines && env->routines->follows_17 &&
-	       env->routines->follows_17(env->routines, env->arg);
+	return env && env->routines && env->routines->version
+		   ? env->routines->version(env->routines, env->arg)
+		   : 15;
 }
 
 static inline struct err *

@@ -45,7 +45,7 @@ struct sql_env {
 	bool skips_temp; /* pg_temp is searched only if the path lists it */
 	bool refuses_policies; /* row_security is off */
 	bool in_cascade;       /* FORCE ROW LEVEL SECURITY has no effect */
-	bool postgres_17; /* the version that the session sees; otherwise 15 */
+	uint32_t postgres; /* the version that the session sees; 0 means 15 */
 	/* Set while SQL of the catalog is bound (bind/stored.h), else NULL. */
 	struct sql_stored_names *stored;
 	/* The virtual table of that name, if need be made in `a`; NULL: none.

@@ -126,9 +126,9 @@ check_conf(struct arena *a, const struct st_node *n)
 	    strcmp(c->sharding, "hash") != 0)
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
 		    "sharding must be \"range\" or \"hash\"");
-	if (c->postgres_version != 15 && c->postgres_version != 17)
+	if (!cl_is_postgres_version(c->postgres_version))
 		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
-		    "postgres_version must be 15 or 17");
+		    "postgres_version must be " CL_POSTGRES_VERSIONS);
 	TRY(ex_locale_read(
 	    a, str_c(c->locale), c->level, &(struct cl_locale){0}));
 	if (!c->replication || c->replication > CL_COPIES_MAX)

@@ -45,7 +45,7 @@ struct st_conf {
 	bool offer;          /* only serves a recovery: recover/survivor.h */
 	const char *witness_databases; /* only these, by comma; "" = all */
 	uint32_t slots;                /* of a cluster being formed */
-	uint32_t postgres_version;     /* 15 or 17 */
+	uint32_t postgres_version;     /* 15, 17 or 18 */
 	uint32_t replication;
 	uint32_t min_groups;
 	const char *sharding;          /* "hash" or "range" */
@@ -161,9 +161,9 @@ void st_conf_without_shortcuts(struct st_conf *c);
     {"storage.shuffle_shards", CONF_BOOL, "off", 0, 0, NULL, \
 	"For tests: split, merge and move the shards of ordered tables at " \
 	"random while rows are being written."}, \
-    {"postgres_version", CONF_INT, "15", 15, 17, "N", \
+    {"postgres_version", CONF_INT, "15", 15, 18, "N", \
 	"The version of PostgreSQL that the clients of a new cluster see: " \
-	"15 or 17."}, \
+	"15, 17 or 18."}, \
     {"slots", CONF_INT, "256", 1, 4096, "N", \
 	"Number of hash slots of a new cluster, and so the most shards of " \
 	"a hashed table: a power of two that cannot be changed later."}, \

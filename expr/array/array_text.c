@@ -282,7 +282,7 @@ ex_array_in(struct arena *a, const struct ex_env *env, struct str text,
 	    .whole = text,
 	    .rest = text,
 	    .delimiter = ex_array_delimiter(ex_type_elem(out->type)),
-	    .takes_empty = ex_follows_17(env),
+	    .takes_empty = ex_rules_version(env) >= 17,
 	    .null_word = env ? env->null_word : EX_NULL_IS_NULL};
 	struct ex_array_builder b;
 	struct cur texts;

@@ -478,6 +478,9 @@ interval_field(enum ex_unit u, struct ex_interval iv, int64_t *out)
 	case EX_UNIT_DAY:
 		*out = iv.days;
 		return true;
+	case EX_UNIT_WEEK:
+		*out = iv.days / 7;
+		return true;
 	case EX_UNIT_MONTH:
 		*out = months;
 		return true;

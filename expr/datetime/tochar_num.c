@@ -9,6 +9,7 @@
 #include "expr/numeric/currency.h"
 #include "expr/numeric/numeric.h"
 #include "expr/text/text_int.h"
+#include "expr/type_impl.h"
 
 enum token_kind {
 	T_TEXT,
@@ -555,6 +556,36 @@ BODY(to_char)
 
 /* ---- to_number ---- */
 
+/* A numeral is valid if it is what to_char prints. */
+static struct err *
+read_roman(struct arena *a, struct str text, struct val *out)
+{
+	static const char letters[] = "ivxlcdm";
+	static const int values[] = {1, 5, 10, 50, 100, 500, 1000};
+	int sum = 0, last = 0;
+	struct buf canonical;
+	const char *letter;
+	size_t len = 0;
+
+	text = ex_trim(text);
+	for (; len < text.len && len < 15 &&
+	       (letter = memchr(letters, ex_lower(text.p[len]), 7));
+	     len++) {
+		int value = values[letter - letters];
+
+		sum += last < value ? value - 2 * last : value;
+		last = value;
+	}
+	buf_init(&canonical, a);
+	put_roman(&canonical, &(struct pattern){.fill = true},
+	    str_c(arena_printf(a, "%d", sum)), false);
+	if (!str_ieq(buf_view(&canonical), str_of(text.p, len)))
+		return ERR(a, ERRCODE_INVALID_TEXT_REPRESENTATION,
+		    "invalid Roman numeral");
+	ex_set_str(out, num_of_i64(a, sum));
+	return NULL;
+}
+
 struct reader {
 	const struct pattern *p;
 	struct str s;
@@ -671,10 +702,11 @@ BODY(to_number)
 	if (!args[1].u.s.len)
 		return NULL;
 	TRY(parse(ctx, args[1].u.s, &p));
-	if (p.scientific || p.roman)
+	if (p.scientific)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "\"%s\" not supported for input",
-		    p.scientific ? "EEEE" : "RN");
+		    "\"EEEE\" not supported for input");
+	if (p.roman)
+		return read_roman(a, args[0].u.s, out);
 	buf_init(&r.digits, a);
 	buf_u8(&r.digits, ' ');
 	for (size_t i = 0; i < p.n; i++)

@@ -8,9 +8,6 @@
 #include "expr/net/inet.h"
 #include "expr/range/range.h"
 
-/* The last byte of a bound. No key begins with ABOVE_ALL. */
-enum { BEFORE_VALUE = 1, AFTER_VALUE = 2, ABOVE_ALL = 0xff };
-
 struct making {
 	struct buf head; /* and the intervals */
 	struct buf tests, operand, bound;
@@ -53,9 +50,9 @@ put_bound(struct making *m, const struct ex_bound *b, bool upper)
 	if (!b->v.null) {
 		ex_item_key_put(&m->bound, b->v);
 		buf_u8(&m->bound,
-		    b->inclusive == upper ? AFTER_VALUE : BEFORE_VALUE);
+		    b->inclusive == upper ? EX_AFTER_VALUE : EX_BEFORE_VALUE);
 	} else if (upper) {
-		buf_u8(&m->bound, ABOVE_ALL);
+		buf_u8(&m->bound, EX_ABOVE_ALL);
 	}
 	buf_lenstr(&m->operand, buf_view(&m->bound));
 }
@@ -104,7 +101,7 @@ put_network(struct making *m, struct val v)
 			*half = *half << 8 | x.addr[i];
 			buf_u8(&m->operand, x.addr[i]);
 		}
-		buf_u8(&m->operand, upper ? AFTER_VALUE : BEFORE_VALUE);
+		buf_u8(&m->operand, upper ? EX_AFTER_VALUE : EX_BEFORE_VALUE);
 	}
 	for (unsigned i = 0; i < 2; i++)
 		put_interval(m, EX_EXCLUDE_OVERLAP,

@@ -35,6 +35,9 @@ enum ex_exclusion_op { /* numbers are on disk */
 	EX_EXCLUDE_ADJACENT = 4
 };
 
+/* The last byte of a bound. No key begins with EX_ABOVE_ALL. */
+enum { EX_BEFORE_VALUE = 1, EX_AFTER_VALUE = 2, EX_ABOVE_ALL = 0xff };
+
 /* Whether the table holds the entries of an exclusion constraint. */
 static inline bool
 ex_is_exclusion(const struct cl_table *t)
@@ -48,5 +51,13 @@ enum ex_exclusion_op ex_exclusion_op(struct str name, uint32_t type);
  * and none is NULL. Returns NULL if the row cannot conflict with any other. */
 struct val *ex_footprint_entry(struct arena *a, const struct cl_index *x,
     const struct val *vals, struct str pk);
+
+/* ---- search.c ---- */
+/* The start of an entry's key that holds its bucket. */
+struct str ex_footprint_bucket(struct str key);
+/* Decodes the index's columns from the key of a temporal index's entry. Returns
+ * false if it is malformed. */
+bool ex_footprint_values(struct arena *a, const struct cl_index *x,
+    struct str key, struct val *vals);
 
 #endif

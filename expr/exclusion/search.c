@@ -4,8 +4,10 @@
 
 #include "base/ordered_map.h"
 #include "cluster/key.h"
+#include "expr/array/item.h"
 #include "expr/exclusion/footprint.h"
 #include "expr/inverted/box.h"
+#include "expr/range/range.h"
 
 #define BYTES_TERMINATOR 2u /* its length, in cl_key_bytes */
 
@@ -99,6 +101,77 @@ next_span(struct spans *s)
 	s->lower = cur_lenstr(&s->rest);
 	s->upper = cur_lenstr(&s->rest);
 	return cur_ok(&s->rest);
+}
+
+static bool
+read_bound(
+    struct arena *a, uint32_t subtype, struct str bytes, struct ex_bound *b)
+{
+	struct cur c = cur_of(bytes);
+
+	b->v = val_null(subtype);
+	if (!bytes.len || (uint8_t)bytes.p[0] == EX_ABOVE_ALL)
+		return true;
+	if (!ex_item_key_get(&c, a, subtype, &b->v))
+		return false;
+	b->inclusive = (cur_u8(&c) == EX_AFTER_VALUE) == b->upper;
+	return cur_ok(&c);
+}
+
+static bool
+read_period(struct arena *a, uint32_t type, struct str operand, struct val *out)
+{
+	struct spans in = {.rest = cur_of(operand)};
+	struct ex_spans all;
+
+	if (ex_spans_begin(a, type, &all))
+		return false;
+	while (next_span(&in)) {
+		struct ex_span span = {.upper.upper = true};
+
+		if (!read_bound(a, all.subtype, in.lower, &span.lower) ||
+		    !read_bound(a, all.subtype, in.upper, &span.upper))
+			return false;
+		ex_spans_add(a, &all, span);
+	}
+	ex_spans_merge(&all);
+	return (all.n == 1 || ex_is_multirange(type)) &&
+	       !ex_spans_finish(a, &all, out);
+}
+
+bool
+ex_footprint_values(
+    struct arena *a, const struct cl_index *x, struct str key, struct val *vals)
+{
+	struct cur c = cur_of(key);
+	struct str footprint;
+	bool ok = skip_bucket(&c) && read_bytes(a, &c, &footprint) &&
+		  footprint.len >= EX_FOOTPRINT_HEAD &&
+		  footprint.len >= tests_offset(footprint);
+
+	if (ok)
+		c = cur_of(str_skip(footprint, tests_offset(footprint)));
+	for (uint32_t i = 0; ok && i < x->n_columns; i++) {
+		const uint8_t op = cur_u8(&c);
+		const struct str operand = cur_lenstr(&c);
+		struct cur item = cur_of(operand);
+
+		ok = i + 1 < x->n_columns
+			 ? ex_item_key_get(
+			       &item, a, x->columns[i].type, &vals[i])
+			 : op == EX_EXCLUDE_OVERLAP &&
+			       read_period(
+				   a, x->columns[i].type, operand, &vals[i]);
+	}
+	return ok;
+}
+
+struct str
+ex_footprint_bucket(struct str key)
+{
+	struct cur c = cur_of(key);
+
+	return skip_bucket(&c) ? str_of(key.p, key.len - c.left) : key;
 }
 
 static bool

@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "expr/array/array.h"
 #include "expr/array/syntax.h"
+#include "expr/corrected.h"
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
 #include "expr/numeric/numeric.h"
@@ -431,6 +432,15 @@ BODY(jsonb_number)
 	return num_to_int(ctx->arena, x, out->type, &out->u.i);
 }
 
+/* Since version 18, a JSON null casts to NULL. */
+BODY(jsonb_cast_18)
+{
+	if (json_kind(args[0].u.s) == JSON_NULL)
+		return NULL;
+	return (out->type == EX_BOOL ? jsonb_bool : jsonb_number)(
+	    ctx, args, n, out);
+}
+
 /* ---- printing ---- */
 
 static void
@@ -538,6 +548,16 @@ static const struct ex_func funcs[] = {
     FN(3452, "int8", jsonb_number, EX_INT8, JB),
     FN(3453, "float4", jsonb_number, EX_FLOAT4, JB),
     FN(2580, "float8", jsonb_number, EX_FLOAT8, JB),
+    FN(EX_FN_JSONB_CASTS_18, "skaidb.bool_18", jsonb_cast_18, EX_BOOL, JB),
+    FN(EX_FN_JSONB_CASTS_18 + 1, "skaidb.numeric_18", jsonb_cast_18, EX_NUMERIC,
+	JB),
+    FN(EX_FN_JSONB_CASTS_18 + 2, "skaidb.int2_18", jsonb_cast_18, EX_INT2, JB),
+    FN(EX_FN_JSONB_CASTS_18 + 3, "skaidb.int4_18", jsonb_cast_18, EX_INT4, JB),
+    FN(EX_FN_JSONB_CASTS_18 + 4, "skaidb.int8_18", jsonb_cast_18, EX_INT8, JB),
+    FN(EX_FN_JSONB_CASTS_18 + 5, "skaidb.float4_18", jsonb_cast_18, EX_FLOAT4,
+	JB),
+    FN(EX_FN_JSONB_CASTS_18 + 6, "skaidb.float8_18", jsonb_cast_18, EX_FLOAT8,
+	JB),
 };
 static const struct ex_op ops[] = {
     {"#>", J, TXTS, 1420201},

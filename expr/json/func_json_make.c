@@ -1,5 +1,6 @@
 /* Making json and jsonb. A function that makes a jsonb puts text together and
  * lets ex_json_result make it canonical. */
+#include "cluster/level.h"
 #include "expr/array/array.h"
 #include "expr/func_int.h"
 #include "expr/json/json_int.h"
@@ -120,7 +121,7 @@ BODY(object_of_arrays)
 struct stripper {
 	struct buf out, closers;
 	struct str key;
-	bool has_key;
+	bool has_key, in_arrays;
 };
 
 static void
@@ -167,7 +168,8 @@ strip_scalar(void *arg, enum js_tok tok, struct str value)
 {
 	struct stripper *s = arg;
 
-	if (tok == JS_NULL && s->has_key) {
+	if (tok == JS_NULL &&
+	    (s->has_key || (s->in_arrays && s->closers.len))) {
 		s->has_key = false;
 		return NULL;
 	}
@@ -181,11 +183,10 @@ strip_scalar(void *arg, enum js_tok tok, struct str value)
 
 BODY(strip_nulls)
 {
-	struct stripper s = {.has_key = false};
+	struct stripper s = {.in_arrays = n > 1 && args[1].u.b};
 	struct js_sink sink = {
 	    strip_open, strip_close, strip_key, strip_scalar, &s};
 
-	UNUSED(n);
 	buf_init(&s.out, ctx->arena);
 	buf_init(&s.closers, ctx->arena);
 	TRY(js_parse(ctx->arena, args[0].u.s, true, &sink));
@@ -195,6 +196,14 @@ BODY(strip_nulls)
 #define J    EX_JSON
 #define JB   EX_JSONB
 #define TXTS EX_TEXT_ARRAY
+
+#define STRIP(number, name, type)                                              \
+	{                                                                      \
+		FN_HEAD(CL_FUNCTIONS_18_FROM + (number), name, type, type,     \
+		    EX_BOOL),                                                  \
+		    .fn = strip_nulls, .strict = true,                         \
+		    FN_NAMES("target", "strip_in_arrays")                      \
+	}
 
 static const struct ex_func funcs[] = {
     FN_STABLE(3176, "to_json", to_json, J, EX_ANY),
@@ -218,5 +227,7 @@ static const struct ex_func funcs[] = {
     FN(3264, "jsonb_object", object_of_arrays, JB, TXTS, TXTS),
     FN(3261, "json_strip_nulls", strip_nulls, J, J),
     FN(3262, "jsonb_strip_nulls", strip_nulls, JB, JB),
+    STRIP(10, "json_strip_nulls", J),
+    STRIP(11, "jsonb_strip_nulls", JB),
 };
 EX_FUNCS(ex_funcs_json_make);

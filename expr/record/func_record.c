@@ -112,6 +112,18 @@ compare(const struct ex_ctx *ctx, const struct val *args, bool equality, int *c)
 
 EX_COMPARISONS(record, compare)
 
+#define EXTREME(fname, op)                                                     \
+	BODY(fname)                                                            \
+	{                                                                      \
+		int c;                                                         \
+		UNUSED(n);                                                     \
+		TRY(compare(ctx, args, false, &c));                            \
+		*out = args[c op 0];                                           \
+		return NULL;                                                   \
+	}
+EXTREME(record_larger, <=)
+EXTREME(record_smaller, >=)
+
 static struct err *
 compare_images(
     const struct ex_ctx *ctx, const struct val *args, bool equality, int *c)
@@ -144,6 +156,8 @@ static const struct ex_func funcs[] = {
     FN(2984, "record_gt", record_gt, EX_BOOL, R, R),
     FN(2986, "record_ge", record_ge, EX_BOOL, R, R),
     FN(2987, "btrecordcmp", record_order, EX_INT4, R, R),
+    FN(6375, "record_larger", record_larger, R, R, R),
+    FN(6376, "record_smaller", record_smaller, R, R, R),
     FN(3181, "record_image_eq", image_eq, EX_BOOL, R, R),
     FN(3182, "record_image_ne", image_ne, EX_BOOL, R, R),
     FN(3183, "record_image_lt", image_lt, EX_BOOL, R, R),

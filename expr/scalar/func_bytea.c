@@ -435,6 +435,86 @@ DIGEST(sha256, EVP_sha256)
 DIGEST(sha384, EVP_sha384)
 DIGEST(sha512, EVP_sha512)
 
+static uint32_t
+reflected_crc(struct str s, uint32_t polynomial)
+{
+	uint32_t table[16], crc = UINT32_MAX;
+
+	for (uint32_t i = 0; i < 16; i++) {
+		table[i] = i;
+		for (int bit = 0; bit < 4; bit++)
+			table[i] = table[i] >> 1 ^ (table[i] & 1) * polynomial;
+	}
+	for (size_t i = 0; i < s.len; i++) {
+		if (i % 65536 == 0)
+			guard_poll();
+		crc ^= (uint8_t)s.p[i];
+		crc = crc >> 4 ^ table[crc & 15];
+		crc = crc >> 4 ^ table[crc & 15];
+	}
+	return ~crc;
+}
+
+#define CRC(fname, polynomial)                                                 \
+	BODY(fname)                                                            \
+	{                                                                      \
+		UNUSED(ctx), UNUSED(n);                                        \
+		ex_set_int(out, reflected_crc(args[0].u.s, polynomial));       \
+		return NULL;                                                   \
+	}
+CRC(crc_ieee, 0xedb88320u)
+CRC(crc_castagnoli, 0x82f63b78u)
+
+BODY(bytea_reverse)
+{
+	const struct str s = args[0].u.s;
+	char *p;
+
+	UNUSED(n);
+	TRY(ex_room(ctx, s.len));
+	p = arena_alloc(ctx->arena, s.len + 1);
+	for (size_t i = 0; i < s.len; i++)
+		p[i] = s.p[s.len - 1 - i];
+	ex_set_str(out, str_of(p, s.len));
+	return NULL;
+}
+
+/* ---- integers, with the most significant byte first ---- */
+
+static size_t
+width_of(uint32_t type)
+{
+	return type == EX_INT2 ? 2 : type == EX_INT4 ? 4 : 8;
+}
+
+BODY(int_bytea)
+{
+	const size_t width = width_of(args[0].type);
+	char *p = arena_alloc(ctx->arena, width);
+
+	UNUSED(n);
+	for (size_t i = 0; i < width; i++)
+		p[width - 1 - i] = (char)((uint64_t)args[0].u.i >> 8 * i);
+	ex_set_str(out, str_of(p, width));
+	return NULL;
+}
+
+BODY(bytea_int)
+{
+	const struct str s = args[0].u.s;
+	const size_t width = width_of(out->type);
+	uint64_t bits = s.len == width && s.p[0] & 0x80 ? UINT64_MAX : 0;
+
+	UNUSED(n);
+	if (s.len > width)
+		return ERR(ctx->arena, ERRCODE_NUMERIC_VALUE_OUT_OF_RANGE,
+		    "%s out of range", ex_type(out->type)->sql_name);
+	for (size_t i = 0; i < s.len; i++)
+		bits = bits << 8 | (uint8_t)s.p[i];
+	ex_set_int(out, (int64_t)bits);
+	return NULL;
+}
+
 #define BYT EX_BYTEA
 #define I4  EX_INT4
 #define I8  EX_INT8
@@ -465,5 +545,22 @@ static const struct ex_func funcs[] = {
     FN(3422, "sha512", sha512, BYT, BYT),
     FN(749, "overlay", bytea_overlay, BYT, BYT, BYT, I4, I4),
     FN(752, "overlay", bytea_overlay, BYT, BYT, BYT, I4),
+    FN(6364, "crc32", crc_ieee, I8, BYT),
+    FN(6365, "crc32c", crc_castagnoli, I8, BYT),
+    FN(6382, "reverse", bytea_reverse, BYT, BYT),
+    FN(6367, "skaidb.int2_bytea", int_bytea, BYT, EX_INT2),
+    FN(6368, "skaidb.int4_bytea", int_bytea, BYT, I4),
+    FN(6369, "skaidb.int8_bytea", int_bytea, BYT, I8),
+    FN(6370, "skaidb.bytea_int2", bytea_int, EX_INT2, BYT),
+    FN(6371, "skaidb.bytea_int4", bytea_int, I4, BYT),
+    FN(6372, "skaidb.bytea_int8", bytea_int, I8, BYT),
 };
-EX_FUNCS(ex_funcs_bytea);
+static const struct ex_cast casts[] = {
+    {EX_INT2, BYT, EX_EXPLICIT, 6367},
+    {I4, BYT, EX_EXPLICIT, 6368},
+    {I8, BYT, EX_EXPLICIT, 6369},
+    {BYT, EX_INT2, EX_EXPLICIT, 6370},
+    {BYT, I4, EX_EXPLICIT, 6371},
+    {BYT, I8, EX_EXPLICIT, 6372},
+};
+EX_AREA(ex_funcs_bytea, EX_WITH(casts));

@@ -174,6 +174,26 @@ PLAIN(float_asinh, asinh(x))
 PLAIN(float_erf, erf(x))
 PLAIN(float_erfc, erfc(x))
 
+/* The poles count as overflows. */
+BODY(float_gamma)
+{
+	const double x = args[0].u.d;
+
+	UNUSED(n);
+	if (x <= 0 && x == floor(x))
+		return overflow(ctx);
+	return give(ctx, tgamma(x), !isinf(x), false, out);
+}
+
+BODY(float_lgamma)
+{
+	int sign;
+
+	UNUSED(n);
+	return give(
+	    ctx, lgamma_r(args[0].u.d, &sign), !isinf(args[0].u.d), true, out);
+}
+
 BODY(float_sqrt)
 {
 	UNUSED(n);
@@ -552,6 +572,8 @@ static const struct ex_func funcs[] = {
     FN(1602, "atan", float_atan, F8, F8),
     FN(2467, "atanh", float_atanh, F8, F8),
     FN(1345, "cbrt", float_cbrt, F8, F8),
+    FN(6383, "gamma", float_gamma, F8, F8),
+    FN(6384, "lgamma", float_lgamma, F8, F8),
     FN_ROBUST(6219, "erf", float_erf, F8, F8),
     FN_ROBUST(6220, "erfc", float_erfc, F8, F8),
     FN_ROBUST(2308, "ceil", float_ceil, F8, F8),

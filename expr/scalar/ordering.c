@@ -72,6 +72,8 @@ static const struct ex_func funcs[] = {
     FN(359, "btnamecmp", ex_order_cmp, EX_INT4, EX_NAME, EX_NAME),
     FN(356, "btoidcmp", ex_order_cmp, EX_INT4, EX_OID, EX_OID),
     FN(360, "bttextcmp", ex_order_cmp, EX_INT4, EX_TEXT, EX_TEXT),
+    FN(6393, "bytea_larger", larger, EX_BYTEA, EX_BYTEA, EX_BYTEA),
+    FN(6394, "bytea_smaller", smaller, EX_BYTEA, EX_BYTEA, EX_BYTEA),
     FN(1954, "byteacmp", ex_order_cmp, EX_INT4, EX_BYTEA, EX_BYTEA),
     FN(2413, "byteasend", binary_form, EX_BYTEA, EX_BYTEA),
     FN(377, "cash_cmp", ex_order_cmp, EX_INT4, EX_MONEY, EX_MONEY),

@@ -187,7 +187,8 @@ struct err *
 ex_reg_error(struct arena *a, const struct ex_env *env, uint32_t reg,
     struct str text, struct err *e)
 {
-	if (!err_is(e, ERRCODE_INVALID_SCHEMA_NAME) || !ex_follows_17(env))
+	if (!err_is(e, ERRCODE_INVALID_SCHEMA_NAME) ||
+	    ex_rules_version(env) < 17)
 		return e;
 	if (reg == EX_REGCLASS)
 		return ERR(a, ERRCODE_UNDEFINED_TABLE,
@@ -339,7 +340,9 @@ BODY(to_reg)
 	for (size_t i = 0; e && i < sizeof absent / sizeof *absent; i++)
 		if (err_is(e, absent[i]))
 			return NULL;
-	return err_is(e, ERRCODE_INVALID_NAME) && ex_follows_17(env) ? NULL : e;
+	return err_is(e, ERRCODE_INVALID_NAME) && ex_rules_version(env) >= 17
+		   ? NULL
+		   : e;
 }
 
 /* To and from smallint and bigint; a smallint wraps as an integer does. */

@@ -30,8 +30,8 @@
 #define EMPTY_TAILORING STR("und\n")
 
 /* The positions in these four lists are stored: only append. */
-static const char *const fixed_names[] = {
-    "default", "C", "POSIX", "ucs_basic", "C.utf8", "pg_c_utf8", "unicode"};
+static const char *const fixed_names[] = {"default", "C", "POSIX", "ucs_basic",
+    "C.utf8", "pg_c_utf8", "unicode", "pg_unicode_fast"};
 enum { C_UTF8 = 4 };
 enum style { FIXED, ICU, LIBC_UTF8, LIBC };
 static const char *const suffixes[] = {"", "-x-icu", ".utf8", ""};
@@ -188,7 +188,7 @@ ex_collation_class(uint32_t collation)
 {
 	if (style_of(collation) != FIXED || collation == EX_COLLATION_UNICODE)
 		return EX_COLLATE_LANGUAGE;
-	return collation == C_UTF8 || collation == EX_COLLATION_PG_C_UTF8
+	return collation == C_UTF8 || ex_collation_is_recent(collation)
 		   ? EX_COLLATE_UNICODE
 		   : (enum ex_collation_class)(collation >> 27 & 3);
 }
@@ -874,6 +874,43 @@ BODY(initcap)
 	return map_case(ctx, args, to_title, out);
 }
 
+static int32_t
+fold_fully(UChar *to, int32_t size, const UChar *from, int32_t len,
+    const char *locale, UErrorCode *status)
+{
+	(void)locale;
+	return u_strFoldCase(to, size, from, len, U_FOLD_CASE_DEFAULT, status);
+}
+
+/* The simple mapping keeps a character in its plane. */
+static int32_t
+fold_simply(UChar *to, int32_t size, const UChar *from, int32_t len,
+    const char *locale, UErrorCode *status)
+{
+	int32_t n = 0;
+
+	(void)size, (void)locale, (void)status;
+	for (int32_t i = 0; i < len;) {
+		UChar32 c;
+
+		U16_NEXT(from, i, len, c);
+		c = u_foldCase(c, U_FOLD_CASE_DEFAULT);
+		U16_APPEND_UNSAFE(to, n, c);
+	}
+	return n;
+}
+
+#define CASEFOLD(fname, fn)                                                    \
+	BODY(fname)                                                            \
+	{                                                                      \
+		UNUSED(n);                                                     \
+		return map_case(ctx,                                           \
+		    (struct val[]){args[0], val_str(EX_TEXT, STR("und"))}, fn, \
+		    out);                                                      \
+	}
+CASEFOLD(simple_casefold, fold_simply)
+CASEFOLD(full_casefold, fold_fully)
+
 /* The binder replaces the call if its argument has another collation. */
 BODY(collation_for)
 {
@@ -901,6 +938,10 @@ static const struct ex_func funcs[] = {
 	TXT),
     FN(EX_FN_WITH_LOCALE(EX_FN_COLLATED_INITCAP), "skaidb_initcap", initcap,
 	TXT, TXT, TXT),
+    FN(EX_FN_SIMPLE_CASEFOLD, "skaidb.collated_casefold", simple_casefold, TXT,
+	TXT),
+    FN(EX_FN_FULL_CASEFOLD, "skaidb.collated_full_casefold", full_casefold, TXT,
+	TXT),
     FN_NULLS(EX_FN_COLLATION_FOR, "pg_collation_for", collation_for, EX_STABLE,
 	TXT, EX_ANY),
 };

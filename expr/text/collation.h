@@ -16,6 +16,7 @@
 #ifndef EXPR_TEXT_COLLATION_H
 #define EXPR_TEXT_COLLATION_H
 
+#include "cluster/level.h"
 #include "expr/text/order_key.h"
 
 #define EX_COLLATION_DEFAULT 0u
@@ -32,14 +33,26 @@ enum ex_collation_class {   /* numbers are stored */
 /* The built-in collations of PostgreSQL 17, from CL_FEATURE_LOCALES on. */
 #define EX_COLLATION_PG_C_UTF8 5u
 #define EX_COLLATION_UNICODE   6u
+/* That of PostgreSQL 18, from CL_FEATURE_POSTGRES_18 on, and its locale. */
+#define EX_COLLATION_PG_UNICODE_FAST 7u
+#define EX_LOCALE_UNICODE_FAST       STR("PG_UNICODE_FAST")
 
 enum ex_collation_class ex_collation_class(uint32_t collation);
 
 static inline bool
 ex_collation_is_recent(uint32_t collation)
 {
-	return collation == EX_COLLATION_PG_C_UTF8 ||
-	       collation == EX_COLLATION_UNICODE;
+	return collation >= EX_COLLATION_PG_C_UTF8 &&
+	       collation <= EX_COLLATION_PG_UNICODE_FAST;
+}
+
+/* The first version of PostgreSQL that lists a built-in collation. */
+static inline uint32_t
+ex_collation_version(uint32_t collation)
+{
+	if (collation == EX_COLLATION_PG_UNICODE_FAST)
+		return 18;
+	return ex_collation_is_recent(collation) ? 17 : 15;
 }
 
 static inline bool
@@ -97,6 +110,9 @@ int ex_icu_version(void);
 #define EX_FN_COLLATED_INITCAP 1420214u
 /* As lower(), but any string type keeps its type and its trailing blanks. */
 #define EX_FN_COLLATED_FOLD 1420215u
+/* casefold() by Unicode's simple or full mapping. Both take only the text. */
+#define EX_FN_SIMPLE_CASEFOLD (CL_FUNCTIONS_18_FROM + 12)
+#define EX_FN_FULL_CASEFOLD   (CL_FUNCTIONS_18_FROM + 13)
 /* The variant of one of these that takes an ICU locale instead of a number. */
 #define EX_FN_WITH_LOCALE(id) ((id) + 2080000u - EX_FN_COLLATION_KEY)
 #define EX_FN_COLLATION_FOR   3162u /* the binder computes it */

@@ -424,13 +424,23 @@ BODY(substring_similar)
 #define YES EX_BOOL
 #define I4  EX_INT4
 /* func_match.c keeps pg_proc's OIDs of these for stored expressions. */
-#define RENEWED(number, name, body, ...)                                       \
-	FN_PAIR(1420000 + (number), number, name, .fn = body, __VA_ARGS__)
 #define MATCH(number, name, body, ...)                                         \
 	FN_PAIR_IS(EX_CHECKS_LAST, 1420000 + (number), number, name,           \
 	    .fn = body, __VA_ARGS__)
-#define PAIR(id, number, name, body, ...)                                      \
-	FN_PAIR(id, number, name, .fn = body, __VA_ARGS__)
+
+#define NAMED(names, id, number, name, body, ...)                              \
+	FN_NAMED_PAIR(names, id, number, name, .fn = body, __VA_ARGS__)
+
+static const char *const of_like[] = {"string", "pattern", "flags"};
+static const char *const of_count[] = {"string", "pattern", "start", "flags"};
+static const char *const of_instr[] = {
+    "string", "pattern", "start", "N", "endoption", "flags", "subexpr"};
+static const char *const of_substr[] = {
+    "string", "pattern", "start", "N", "flags", "subexpr"};
+static const char *const of_replace[] = {
+    "string", "pattern", "replacement", "start", "N", "flags"};
+static const char *const of_replace_all[] = {
+    "string", "pattern", "replacement", "flags"};
 
 static const struct ex_func funcs[] = {
     MATCH(0, "textregexeq", matches, YES, TXT, TXT),
@@ -445,37 +455,49 @@ static const struct ex_func funcs[] = {
     MATCH(9, "texticregexne", differs_icase, YES, TXT, TXT),
     MATCH(10, "nameicregexne", differs_icase, YES, EX_NAME, TXT),
     MATCH(11, "bpcharicregexne", differs_icase, YES, EX_BPCHAR, TXT),
-    RENEWED(12, "regexp_like", matches, YES, TXT, TXT),
-    RENEWED(13, "regexp_like", matches, YES, TXT, TXT, TXT),
+    NAMED(of_like, 1420012, 12, "regexp_like", matches, YES, TXT, TXT),
+    NAMED(of_like, 1420013, 13, "regexp_like", matches, YES, TXT, TXT, TXT),
     MATCH(14, "substring", substring, TXT, TXT, TXT),
-    RENEWED(15, "regexp_substr", regexp_substr, TXT, TXT, TXT),
-    RENEWED(16, "regexp_count", regexp_count, I4, TXT, TXT),
-    RENEWED(17, "regexp_instr", regexp_instr, I4, TXT, TXT),
-    RENEWED(18, "regexp_replace", regexp_replace, TXT, TXT, TXT, TXT),
-    RENEWED(19, "regexp_replace", regexp_replace, TXT, TXT, TXT, TXT, TXT),
-    RENEWED(20, "regexp_replace", regexp_replace, TXT, TXT, TXT, TXT, I4),
-    RENEWED(21, "regexp_replace", regexp_replace, TXT, TXT, TXT, TXT, I4, I4),
-    RENEWED(
-	22, "regexp_replace", regexp_replace, TXT, TXT, TXT, TXT, I4, I4, TXT),
+    NAMED(
+	of_substr, 1420015, 15, "regexp_substr", regexp_substr, TXT, TXT, TXT),
+    NAMED(of_count, 1420016, 16, "regexp_count", regexp_count, I4, TXT, TXT),
+    NAMED(of_instr, 1420017, 17, "regexp_instr", regexp_instr, I4, TXT, TXT),
+    NAMED(of_replace, 1420018, 18, "regexp_replace", regexp_replace, TXT, TXT,
+	TXT, TXT),
+    NAMED(of_replace_all, 1420019, 19, "regexp_replace", regexp_replace, TXT,
+	TXT, TXT, TXT, TXT),
+    NAMED(of_replace, 1420020, 20, "regexp_replace", regexp_replace, TXT, TXT,
+	TXT, TXT, I4),
+    NAMED(of_replace, 1420021, 21, "regexp_replace", regexp_replace, TXT, TXT,
+	TXT, TXT, I4, I4),
+    NAMED(of_replace, 1420022, 22, "regexp_replace", regexp_replace, TXT, TXT,
+	TXT, TXT, I4, I4, TXT),
     FN(1420023, "similar_to_escape", similar_to_escape, TXT, TXT),
     FN(1420024, "similar_to_escape", similar_to_escape, TXT, TXT, TXT),
     FN_NULLS(
 	1623, "similar_escape", similar_to_escape, EX_IMMUTABLE, TXT, TXT, TXT),
     FN_PAIR_IS(EX_CHECKS_LAST, 2074, 25, "substring", .fn = substring_similar,
 	TXT, TXT, TXT, TXT),
-    PAIR(6255, 26, "regexp_count", regexp_count, I4, TXT, TXT, I4),
-    PAIR(6256, 27, "regexp_count", regexp_count, I4, TXT, TXT, I4, TXT),
-    PAIR(6258, 28, "regexp_instr", regexp_instr, I4, TXT, TXT, I4),
-    PAIR(6259, 29, "regexp_instr", regexp_instr, I4, TXT, TXT, I4, I4),
-    PAIR(6260, 30, "regexp_instr", regexp_instr, I4, TXT, TXT, I4, I4, I4),
-    PAIR(6261, 31, "regexp_instr", regexp_instr, I4, TXT, TXT, I4, I4, I4, TXT),
-    PAIR(6262, 32, "regexp_instr", regexp_instr, I4, TXT, TXT, I4, I4, I4, TXT,
-	I4),
-    PAIR(6266, 33, "regexp_substr", regexp_substr, TXT, TXT, TXT, I4),
-    PAIR(6267, 34, "regexp_substr", regexp_substr, TXT, TXT, TXT, I4, I4),
-    PAIR(6268, 35, "regexp_substr", regexp_substr, TXT, TXT, TXT, I4, I4, TXT),
-    PAIR(6269, 36, "regexp_substr", regexp_substr, TXT, TXT, TXT, I4, I4, TXT,
-	I4),
+    NAMED(of_count, 6255, 26, "regexp_count", regexp_count, I4, TXT, TXT, I4),
+    NAMED(of_count, 6256, 27, "regexp_count", regexp_count, I4, TXT, TXT, I4,
+	TXT),
+    NAMED(of_instr, 6258, 28, "regexp_instr", regexp_instr, I4, TXT, TXT, I4),
+    NAMED(
+	of_instr, 6259, 29, "regexp_instr", regexp_instr, I4, TXT, TXT, I4, I4),
+    NAMED(of_instr, 6260, 30, "regexp_instr", regexp_instr, I4, TXT, TXT, I4,
+	I4, I4),
+    NAMED(of_instr, 6261, 31, "regexp_instr", regexp_instr, I4, TXT, TXT, I4,
+	I4, I4, TXT),
+    NAMED(of_instr, 6262, 32, "regexp_instr", regexp_instr, I4, TXT, TXT, I4,
+	I4, I4, TXT, I4),
+    NAMED(
+	of_substr, 6266, 33, "regexp_substr", regexp_substr, TXT, TXT, TXT, I4),
+    NAMED(of_substr, 6267, 34, "regexp_substr", regexp_substr, TXT, TXT, TXT,
+	I4, I4),
+    NAMED(of_substr, 6268, 35, "regexp_substr", regexp_substr, TXT, TXT, TXT,
+	I4, I4, TXT),
+    NAMED(of_substr, 6269, 36, "regexp_substr", regexp_substr, TXT, TXT, TXT,
+	I4, I4, TXT, I4),
 };
 
 static const struct ex_op ops[] = {

@@ -215,18 +215,25 @@ static const struct ex_set split = {open_split, next_piece, NULL};
 #define TXT  EX_TEXT
 #define TXTS EX_TEXT_ARRAY
 
+static const char *const names[] = {"string", "pattern", "flags"};
+
 static const struct ex_func funcs[] = {
-    FN_PAIR(3396, 40, "regexp_match", .fn = regexp_match, TXTS, TXT, TXT),
-    FN_PAIR(3397, 41, "regexp_match", .fn = regexp_match, TXTS, TXT, TXT, TXT),
-    FN_PAIR(2763, 42, "regexp_matches", .set = &matches, TXTS, TXT, TXT),
-    FN_PAIR(2764, 43, "regexp_matches", .set = &matches, TXTS, TXT, TXT, TXT),
-    FN_PAIR(2765, 44, "regexp_split_to_table", .set = &split, TXT, TXT, TXT),
-    FN_PAIR(
-	2766, 45, "regexp_split_to_table", .set = &split, TXT, TXT, TXT, TXT),
-    FN_PAIR(2767, 46, "regexp_split_to_array", .fn = split_to_array, TXTS, TXT,
-	TXT),
-    FN_PAIR(2768, 47, "regexp_split_to_array", .fn = split_to_array, TXTS, TXT,
+    FN_NAMED_PAIR(
+	names, 3396, 40, "regexp_match", .fn = regexp_match, TXTS, TXT, TXT),
+    FN_NAMED_PAIR(names, 3397, 41, "regexp_match", .fn = regexp_match, TXTS,
+	TXT, TXT, TXT),
+    FN_NAMED_PAIR(
+	names, 2763, 42, "regexp_matches", .set = &matches, TXTS, TXT, TXT),
+    FN_NAMED_PAIR(names, 2764, 43, "regexp_matches", .set = &matches, TXTS, TXT,
 	TXT, TXT),
+    FN_NAMED_PAIR(
+	names, 2765, 44, "regexp_split_to_table", .set = &split, TXT, TXT, TXT),
+    FN_NAMED_PAIR(names, 2766, 45, "regexp_split_to_table", .set = &split, TXT,
+	TXT, TXT, TXT),
+    FN_NAMED_PAIR(names, 2767, 46, "regexp_split_to_array",
+	.fn = split_to_array, TXTS, TXT, TXT),
+    FN_NAMED_PAIR(names, 2768, 47, "regexp_split_to_array",
+	.fn = split_to_array, TXTS, TXT, TXT, TXT),
     {FN_HEAD(1268, "parse_ident", TXTS, TXT, EX_BOOL), .fn = parse_ident,
 	.strict = true, FN_NAMES("str", "strict"), FN_DEFAULTS("true")},
 };

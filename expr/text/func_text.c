@@ -682,6 +682,8 @@ static const struct ex_func funcs[] = {
     FN_IS(EX_LENGTH_LIMIT, 1258, "textcat", text_cat, TXT, TXT, TXT),
     FN_ROBUST(2011, "byteacat", text_cat, EX_BYTEA, EX_BYTEA, EX_BYTEA),
     FN_CASED(EX_INFALLIBLE, 870, "lower", text_lower, utf8_lower, TXT, TXT),
+    /* The binder replaces it where the collation's provider can fold. */
+    FN_CASED(0, 6412, "casefold", text_lower, utf8_lower, TXT, TXT),
     FN_CASED(EX_INFALLIBLE, 871, "upper", text_upper, utf8_upper, TXT, TXT),
     FN_CASED(0, 872, "initcap", text_initcap, utf8_initcap, TXT, TXT),
     FN_IS(EX_CHECKS_LAST, 936, "substring", text_substr, TXT, TXT, I4, I4),

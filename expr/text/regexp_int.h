@@ -11,16 +11,19 @@
 #define EX_UNICODE_PREFIX "skaidb_unicode_"
 #define EX_UNICODE_ID     1420100u /* the variants are numbered from here */
 #define EX_UNICODE_IDS    100u
-#define FN_PAIR_IS(is, id, number, name, field, ret, ...)                      \
+#define FN_PAIR_WITH(is, names_, id, number, name, field, ret, ...)            \
 	{FN_HEAD(id, name, ret, __VA_ARGS__), field, .strict = true,           \
-	    .wants_call = true, .properties = (is) | EX_BY_COLLATION},         \
+	    .wants_call = true, .names = names_,                               \
+	    .properties = (is) | EX_BY_COLLATION},                             \
 	{                                                                      \
 		FN_HEAD(EX_UNICODE_ID + (number), EX_UNICODE_PREFIX name, ret, \
 		    __VA_ARGS__),                                              \
 		    field, .strict = true, .wants_call = true,                 \
-			   .properties = is                                    \
+			   .names = names_, .properties = is                   \
 	}
-#define FN_PAIR(...) FN_PAIR_IS(0, __VA_ARGS__)
+#define FN_PAIR_IS(is, ...) FN_PAIR_WITH(is, NULL, __VA_ARGS__)
+#define FN_PAIR(...)        FN_PAIR_IS(0, __VA_ARGS__)
+#define FN_NAMED_PAIR(...)  FN_PAIR_WITH(0, __VA_ARGS__)
 
 /* Whether the running call is the Unicode variant of a pair. */
 static inline bool

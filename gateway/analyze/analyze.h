@@ -56,6 +56,10 @@ struct gw_analyze {
 };
 struct err *gw_analyze(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, struct gw_analyze *job);
+/* Replaces the table's statistics by an encoded `body`. If the table is not
+ * committed yet, or the session has its own statistics, only those change. */
+struct err *gw_statistics_import(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, struct str body, uint64_t rows);
 /* Tells the other workers which tables this one has analyzed. */
 void gw_analyze_announce(struct gw_worker *w);
 /* To be called when a transaction has ended and released its locks. */

@@ -124,6 +124,9 @@ enum gw_occasion {
 struct err *gw_collect(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, struct gw_analyze *job,
     enum gw_occasion occasion);
+/* The same for gw_statistics_import. */
+struct err *gw_store_import(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, struct str body, uint64_t rows);
 /* Sums `count` over the table or its leaf partitions. */
 uint64_t gw_sum_leaves(const struct cl_catalog *c, const struct cl_table *t,
     uint64_t (*count)(const void *arg, const struct cl_table *leaf),

@@ -404,11 +404,50 @@ advance_head(struct collecting *x, struct cl_analysis *head)
 	}
 }
 
+/* Stores the statistics under st->newest. */
+static struct err *
+publish(
+    struct collecting *x, struct arena *a, struct gw_store *st, struct str body)
+{
+	struct gw_analyzer *z = gw_analyzer_of(x->stmt.worker);
+	const uint32_t table = st->newest->table;
+
+	gw_cache_put(z, st->newest, body);
+	if (!gw_store_put(st, a, body))
+		return unreached(x, a, "no node could store the statistics");
+	/* Followers may have been behind when the rows were counted. */
+	gw_stats_expire(z->worker->stats, table);
+	if (z->n_news == CL_OBJECTS_MAX)
+		gw_analyze_announce(z->worker);
+	if (z->n_news < CL_OBJECTS_MAX)
+		z->news[z->n_news++].id = table;
+	return NULL;
+}
+
+struct err *
+gw_store_import(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    struct str body, uint64_t rows)
+{
+	struct collecting x = {*s, NULL, GW_BY_COMMAND, .root = t};
+	struct gw_store *st = gw_store_survey(s, a, &t, 1);
+	struct cl_analysis before;
+
+	if (!st)
+		return unreached(&x, a, "no node answers");
+	before = *st->newest;
+	advance_head(&x, st->newest);
+	st->newest->manual_us = before.manual_us;
+	st->newest->manual_count = before.manual_count;
+	st->newest->rows = rows;
+	TRY(publish(&x, a, st, body));
+	gw_analyze_announce(s->worker);
+	return NULL;
+}
+
 static struct err *
 finish(struct collecting *x, struct arena *a, struct gw_store *st,
     struct ex_row_sample *sample)
 {
-	struct gw_analyzer *z = gw_analyzer_of(x->stmt.worker);
 	const struct cl_table *t = sample->table;
 	struct sql_analyze how = x->job->how;
 	struct str body;
@@ -430,16 +469,7 @@ finish(struct collecting *x, struct arena *a, struct gw_store *st,
 					       : sample->total;
 	st->newest->provisional |=
 	    x->occasion == GW_FOR_PLAN && sample->n < sample->total;
-	gw_cache_put(z, st->newest, body);
-	if (!gw_store_put(st, a, body))
-		return unreached(x, a, "no node could store the statistics");
-	/* Followers may have been behind when the rows were counted. */
-	gw_stats_expire(z->worker->stats, t->id);
-	if (z->n_news == CL_OBJECTS_MAX)
-		gw_analyze_announce(z->worker);
-	if (z->n_news < CL_OBJECTS_MAX)
-		z->news[z->n_news++].id = t->id;
-	return NULL;
+	return publish(x, a, st, body);
 }
 
 /* ---- the tree ---- */

@@ -244,6 +244,18 @@ gw_analyze(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	return gw_collect(s, a, t, job, GW_BY_COMMAND);
 }
 
+struct err *
+gw_statistics_import(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *t, struct str body, uint64_t rows)
+{
+	if (!s->ops->statistics)
+		return NULL;
+	if (!cl_id_is_temp(t->id) && !find(s, t->id) && !is_uncommitted(s, t))
+		return gw_store_import(s, a, t, body, rows);
+	gw_own_put(s, t, &(struct gw_analyze){0}, GW_BY_COMMAND, body);
+	return NULL;
+}
+
 void
 gw_analyze_forget_own(struct gw_ops *ops, struct cl_id_range ids)
 {

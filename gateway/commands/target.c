@@ -196,7 +196,7 @@ gw_has_maintain(const struct gw_portal *p, const struct cl_table *t)
 	return cl_may(
 		   p->env.catalog, p->env.role, CL_TABLE, t->id, CL_MAINTAIN) ||
 	       (gw_owns(&p->stmt, t->database, t->owner) &&
-		   (!p->env.postgres_17 ||
+		   (p->env.postgres < 17 ||
 		       cl_acl_owner_maintains(t->acl, t->owner)));
 }
 
@@ -214,10 +214,10 @@ gw_target_must_maintain(struct gw_portal *p, const struct gw_target *t)
 	if (table && gw_has_maintain(p, table))
 		return NULL;
 	e = gw_target_must_own(p, t);
-	if (!e && table && p->env.postgres_17)
+	if (!e && table && p->env.postgres >= 17)
 		return cl_require(p->arena, p->env.catalog, p->env.role,
 		    CL_TABLE, table->id, CL_MAINTAIN);
-	if (e && p->env.postgres_17)
+	if (e && p->env.postgres >= 17)
 		e->message = arena_printf(p->arena, "permission denied for %s",
 		    e->message + strlen("must be owner of "));
 	return e;
@@ -256,7 +256,8 @@ gw_new_owner(
 		return NULL;
 	return ERR(p->arena, ERRCODE_INSUFFICIENT_PRIVILEGE,
 	    "must be %s \"%s\"",
-	    p->env.postgres_17 ? "able to SET ROLE" : "member of role", name);
+	    p->env.postgres >= 17 ? "able to SET ROLE" : "member of role",
+	    name);
 }
 
 struct err *

@@ -24,6 +24,7 @@
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/table/statistics.h"
+#include "gateway/schema/version.h"
 #include "gateway/session/statement_log.h"
 #include "sql/bind/system.h"
 #include "sql/parse/parse.h"
@@ -203,6 +204,8 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 	    !gw_has_level(&p->stmt, CL_FEATURE_GRAMMAR_17) &&
 	    sql_has_newer_syntax(p->st->stmt))
 		return gw_need(p->stmt.worker, p->arena, GW_NEED_GRAMMAR_17);
+	if (p->st->stmt->needs_18)
+		TRY(gw_need_18(p->arena, &p->env, p->st->stmt->needs_18));
 	TRY(gw_log_inner_body(p));
 	TRY(gw_restricted_check(p));
 	TRY(gw_deferred_allow(s, p));

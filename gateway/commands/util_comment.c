@@ -4,6 +4,7 @@
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system_row.h"
 #include "sql/bind/user_type.h"
@@ -56,12 +57,23 @@ static struct err *
 find_constraint(
     struct gw_portal *p, const struct sql_comment *c, struct gw_target *t)
 {
+	const struct cl_object *o;
+
 	TRY(gw_target_relation(p, &c->name, false, t));
+	o = t->part == GW_TARGET_WHOLE && t->object->kind == CL_TABLE
+		? t->object
+		: NULL;
 	TRY(gw_must_own(&p->stmt, p->arena,
 	    cl_object_owner(p->env.catalog, t->object), "relation",
 	    str_c(c->name.name)));
-	if (t->part == GW_TARGET_WHOLE && t->object->kind == CL_TABLE &&
-	    gw_target_constraint(p->env.catalog, t->object, str_c(c->part), t))
+	if (o && gw_target_constraint(p->env.catalog, o, str_c(c->part), t))
+		return NULL;
+	*t = (struct gw_target){
+	    .object = o, .part = GW_TARGET_CHECK, .name = str_c(c->part)};
+	if (o && p->env.postgres >= 18 &&
+	    gw_not_null_named(
+		gw_not_nulls_of(p->arena, p->env.catalog, &o->u.table),
+		t->name))
 		return NULL;
 	return ERR(p->arena, ERRCODE_UNDEFINED_OBJECT,
 	    "constraint \"%s\" for table \"%s\" does not exist", c->part,

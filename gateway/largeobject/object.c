@@ -1,6 +1,7 @@
 #include "gateway/largeobject/object.h"
 
 #include "base/guard.h"
+#include "cluster/privilege.h"
 #include "cluster/roles.h"
 #include "expr/array/array.h"
 #include "expr/scalar/reg.h"
@@ -110,6 +111,24 @@ oid_taken(struct arena *a, uint32_t oid)
 	return err_detail(e, "Key (oid)=(%u) already exists.", oid);
 }
 
+static struct err *
+apply_default_privileges(struct gw_lo *x, struct gw_large_object *o)
+{
+	const struct str stored = cl_acl_initial(x->arena,
+	    gw_txn_catalog(x->session), CL_ACL_LARGE_OBJECT, o->owner,
+	    gw_session_info(x->session).database, 0);
+
+	if (!stored.len)
+		return NULL;
+	o->acl = cl_acl_decode(x->arena, stored);
+	o->has_acl = true;
+	for (uint32_t i = 0; i < o->acl.n; i++)
+		if (o->acl.items[i].grantee != CL_PUBLIC)
+			TRY(gw_role_use(gw_session_stmt(x->session), x->arena,
+			    o->acl.items[i].grantee));
+	return gw_lo_save(x, o);
+}
+
 /* A restored dump may occupy a long range of OIDs, so the steps grow. */
 struct err *
 gw_lo_create(struct gw_lo *x, uint32_t oid, struct gw_large_object *out)
@@ -134,7 +153,7 @@ gw_lo_create(struct gw_lo *x, uint32_t oid, struct gw_large_object *out)
 		if (oid && !out->oid)
 			return oid_taken(x->arena, oid);
 	}
-	return NULL;
+	return apply_default_privileges(x, out);
 }
 
 struct err *
@@ -239,6 +258,27 @@ gw_lo_get_comment(
 }
 
 /* ---- privileges ---- */
+
+static struct err *
+look_up(struct gw_lo *x, void *arg)
+{
+	const struct result *r = arg;
+	struct err *e;
+
+	x->act.reads_as = x->caller;
+	e = gw_lo_find(x, r->object->oid, r->object);
+	r->object->acl =
+	    cl_acl_copy(r->arena, r->object->acl.items, r->object->acl.n);
+	return err_is(e, ERRCODE_UNDEFINED_OBJECT) ? NULL : e;
+}
+
+struct err *
+gw_lo_look_up(struct gw_session *s, struct arena *a, uint32_t oid,
+    struct gw_large_object *out)
+{
+	*out = (struct gw_large_object){.oid = oid};
+	return gw_lo_run(s, a, look_up, &(struct result){a, out});
+}
 
 struct cl_acl_context
 gw_lo_acl_context(const struct gw_lo *x, const struct gw_large_object *o)

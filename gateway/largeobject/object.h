@@ -41,6 +41,9 @@ struct err *gw_lo_set_comment(
 struct err *gw_lo_get_comment(
     struct gw_session *s, struct arena *a, uint32_t oid, struct val *out);
 
+/* For functions about privileges. Sets out->oid to 0 if it does not exist. */
+struct err *gw_lo_look_up(struct gw_session *s, struct arena *a, uint32_t oid,
+    struct gw_large_object *out);
 /* The result is valid until the fiber yields. */
 struct cl_acl_context gw_lo_acl_context(
     const struct gw_lo *x, const struct gw_large_object *o);

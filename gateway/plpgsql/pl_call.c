@@ -144,7 +144,7 @@ gw_pl_do(struct gw_session *s, struct gw_portal *p)
 	const struct sql_routine *r = p->st->stmt->u.routine;
 	const struct pl_function fn = {.body = r->body,
 	    .returns = EX_VOID,
-	    .follows_17 = gw_follows_17(s)};
+	    .version = gw_rules_version(s)};
 	const struct gw_pl_call call = {.env = &p->ex,
 	    .enter = enter_ev,
 	    .end_transaction = end_transaction_ev,

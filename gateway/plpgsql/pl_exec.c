@@ -19,8 +19,8 @@
 static bool
 names_cursors(struct pl_frame *f)
 {
-	return !gw_settings_derived(gw_session_settings(f->session))
-		    ->postgres_17 ||
+	return gw_settings_derived(gw_session_settings(f->session))->postgres <
+		   17 ||
 	       ex_has_former_rules(NULL);
 }
 

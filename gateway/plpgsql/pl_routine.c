@@ -34,7 +34,7 @@ function_of(struct arena *a, const struct gw_pl_call *call)
 	    .returns_set = r->returns_set,
 	    .read_only = r->volatility != CL_VOLATILE,
 	    .procedure = r->form == CL_PROCEDURE,
-	    .follows_17 = sql_routine_follows_17(r),
+	    .version = sql_routine_version(r),
 	    .polymorphic_result = ex_type_is_polymorphic(r->returns),
 	    .collation = call->collation,
 	    .system_fields = call->trigger ? call->trigger->system_fields : 0,
@@ -66,7 +66,7 @@ fits_ev(const struct pl_instance *in, const void *arg)
 	    fn->returns != result_type(call) ||
 	    fn->collation != call->collation ||
 	    fn->returns_set != r->returns_set ||
-	    fn->follows_17 != sql_routine_follows_17(r) ||
+	    fn->version != sql_routine_version(r) ||
 	    fn->read_only != (r->volatility != CL_VOLATILE) ||
 	    (t && (!str_eq(in->old_table, t->trigger->old_table) ||
 		      !str_eq(in->new_table, t->trigger->new_table))))

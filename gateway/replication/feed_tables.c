@@ -56,19 +56,36 @@ same_columns(const struct cl_publication_entry *x,
 	return true;
 }
 
+static bool
+has_stored_generated(const struct cl_table *t)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		if (t->columns[i].generated && !t->columns[i].is_virtual)
+			return true;
+	return false;
+}
+
 /* Only the publications that show the table as its highest ancestor count. */
 static void
 add_coverage(struct gw_feed_table *t, struct cl_coverage *best,
-    const struct cl_coverage *c, uint32_t operations)
+    const struct cl_coverage *c, const struct cl_publication *pub)
 {
+	const uint32_t operations = pub->operations;
+	/* A column list names no generated column. */
+	const bool generated =
+	    pub->generated && !(c->entry && c->entry->n_columns);
+
 	if (t->n_filters && c->depth < best->depth)
 		return;
 	if (!t->n_filters || c->depth > best->depth) {
 		*best = *c;
 		t->n_filters = t->operations = 0;
 		t->refusal = NULL;
+		t->shown.sends_generated = generated;
 	}
-	if (!same_columns(best->entry, c->entry, c->as))
+	if (!same_columns(best->entry, c->entry, c->as) ||
+	    (generated != t->shown.sends_generated &&
+		has_stored_generated(c->as)))
 		t->refusal = ERR(t->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "cannot use different column lists for table \"%.*s\" in "
 		    "different publications",
@@ -100,7 +117,7 @@ cover(struct gw_feed_table *t, const struct gw_output *o,
 		if (!t->filters)
 			t->filters = NEW_N(
 			    t->arena, struct gw_feed_filter, o->n_publications);
-		add_coverage(t, best, &c, pub->u.publication.operations);
+		add_coverage(t, best, &c, &pub->u.publication);
 	}
 	for (uint32_t i = 0; i < t->n_filters; i++)
 		t->filtered |= t->filters[i].sql != NULL;
@@ -127,7 +144,8 @@ map_columns(struct gw_feed_table *t, const struct cl_publication_entry *entry)
 			source = cl_table_column(t->stored, c->name);
 		if (!source)
 			continue;
-		t->shown.listed[i] = cl_entry_lists(entry, c->id);
+		t->shown.listed[i] =
+		    cl_entry_lists(entry, c->id) && !c->is_virtual;
 		t->ids[t->n_ids] = source->id;
 		t->positions[t->n_ids++] = i;
 	}
@@ -140,7 +158,8 @@ map_columns(struct gw_feed_table *t, const struct cl_publication_entry *entry)
 static void
 choose_identity(struct gw_feed_table *t, const struct gw_feed_state *feed)
 {
-	bool sends_generated = !feed->f.output.n_publications;
+	bool sends_generated =
+	    !feed->f.output.n_publications || t->shown.sends_generated;
 	struct cl_replica_identity id =
 	    cl_replica_identity(t->shown.env->catalog, t->stored);
 	struct gw_shown_table *shown = &t->shown;

@@ -15,7 +15,8 @@ struct gw_shown_table {
 	bool *listed; /* the column list has it */
 	bool *is_key; /* it is part of the replica identity */
 	bool has_identity, full_identity;
-	bool described; /* for the plugin's use */
+	bool sends_generated; /* the stored ones */
+	bool described;       /* for the plugin's use */
 };
 
 enum gw_row_action { GW_EVENT_INSERT, GW_EVENT_UPDATE, GW_EVENT_DELETE };

@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "gateway/replication/output.h"
 #include "gateway/session/session_io.h"
 #include "sql/bind/system.h"
@@ -113,7 +114,8 @@ put_name(const struct gw_output *o, struct buf *b, struct str name)
 static bool
 is_sent(const struct gw_shown_table *t, uint32_t i)
 {
-	return t->listed[i] && !t->table->columns[i].generated;
+	return t->listed[i] && cl_column_is_published(
+				   &t->table->columns[i], t->sends_generated);
 }
 
 static uint16_t

@@ -110,26 +110,26 @@ close_ev(void *state)
 
 static const struct ex_set set_of_results = {open_ev, next_ev, close_ev};
 
-bool
-gw_follows_17(struct gw_session *s)
+uint32_t
+gw_rules_version(struct gw_session *s)
 {
 	const struct cl_routine *r = gw_routine_running(s);
 	const struct gw_derived *d =
 	    gw_settings_derived(gw_session_settings(s));
 
 	if (r)
-		return sql_routine_follows_17(r);
-	return d->postgres_17 &&
-	       (!d->compat_level ||
-		   d->compat_level >= CL_FEATURE_EXACT_TYPES) &&
-	       gw_level(gw_session_worker(s)) >= CL_FEATURE_EXACT_TYPES;
+		return sql_routine_version(r);
+	if ((d->compat_level && d->compat_level < CL_FEATURE_EXACT_TYPES) ||
+	    gw_level(gw_session_worker(s)) < CL_FEATURE_EXACT_TYPES)
+		return 15;
+	return d->postgres;
 }
 
-static bool
-follows_17_ev(const struct ex_routines *self, void *arg)
+static uint32_t
+version_ev(const struct ex_routines *self, void *arg)
 {
 	(void)self;
-	return gw_follows_17(gw_session_of(arg));
+	return gw_rules_version(gw_session_of(arg));
 }
 
 static const struct cl_routine *
@@ -140,9 +140,9 @@ running_ev(const struct ex_routines *self, void *arg)
 }
 
 const struct ex_routines gw_routines = {call_ev, &set_of_results,
-    gw_admit_builtin, NULL, follows_17_ev, running_ev};
+    gw_admit_builtin, NULL, version_ev, running_ev, &gw_definers};
 const struct ex_routines gw_applied_routines = {call_ev, &set_of_results,
-    gw_admit_builtin, &gw_authors, follows_17_ev, running_ev};
+    gw_admit_builtin, &gw_authors, version_ev, running_ev, NULL};
 
 static struct err *
 refuse_effects(void *arg, struct arena *a, unsigned properties)
@@ -155,7 +155,7 @@ refuse_effects(void *arg, struct arena *a, unsigned properties)
 }
 
 const struct ex_routines gw_no_routines = {
-    NULL, NULL, refuse_effects, NULL, follows_17_ev, running_ev};
+    NULL, NULL, refuse_effects, NULL, version_ev, running_ev, NULL};
 
 struct err *
 gw_routine_trigger(void *arg, struct arena *a,

@@ -17,9 +17,9 @@ struct err *gw_routine_trigger(void *arg, struct arena *a,
 
 /* The innermost stored routine that is running, or NULL. */
 const struct cl_routine *gw_routine_running(const struct gw_session *s);
-/* Whether that routine, or else the session, follows the rules of PostgreSQL 17
- * (sql/bind/version.h). */
-bool gw_follows_17(struct gw_session *s);
+/* The version of PostgreSQL whose rules that routine, or else the session,
+ * follows (sql/bind/version.h). */
+uint32_t gw_rules_version(struct gw_session *s);
 /* Whether one of the running routines is immutable and not exact, so that an
  * index may hold what an earlier release has computed with it. */
 bool gw_routine_keeps_results(const struct gw_session *s);

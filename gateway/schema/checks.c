@@ -68,19 +68,21 @@ gw_checks_put(struct arena *a, const struct cl_check **list, uint32_t *n,
 		all[i + (i >= at)] = (*list)[i];
 	all[at] = *check;
 	all[at].number = number;
+	all[at].validated &= !check->unenforced;
 	*list = all;
 	++*n;
 }
 
 struct str
 gw_checks_name(struct arena *a, const struct cl_check *list, uint32_t n,
-    struct str owner, struct str column)
+    struct str owner, struct str column, const struct cl_check *check)
 {
-	struct str name = gw_object_name(a, owner, column, "check");
+	const char *label = check->not_null ? GW_NOT_NULL_LABEL : "check";
+	struct str name = gw_object_name(a, owner, column, label);
 
 	for (unsigned i = 1; gw_checks_find(list, n, name); i++)
 		name = gw_object_name(
-		    a, owner, column, arena_printf(a, "check%u", i));
+		    a, owner, column, arena_printf(a, "%s%u", label, i));
 	return name;
 }
 
@@ -90,7 +92,7 @@ gw_not_null_name(
 {
 	struct str name = t->base.name;
 
-	if (!env->postgres_17 || t->form != CL_DOMAIN ||
+	if (env->postgres < 17 || t->form != CL_DOMAIN ||
 	    !(t->base.flags & CL_COL_NOT_NULL))
 		return STR_NONE;
 	if (!name.len)
@@ -111,6 +113,17 @@ gw_not_null_by_oid(struct arena *a, const struct sql_env *env, uint32_t oid)
 		if (!number && (o = cl_find(env->catalog, CL_TYPE, owner)))
 			return gw_not_null_name(a, env, &o->u.type);
 	return STR_NONE;
+}
+
+const struct cl_index *
+gw_temporal_primary(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(c, t->id, &at));)
+		if (x->temporal == 'p' && !x->copy_of)
+			break;
+	return x;
 }
 
 bool

@@ -16,7 +16,8 @@ void gw_checks_remove(struct arena *a, const struct cl_check **list,
     uint32_t *n, struct str name);
 /* OWNER_COLUMN_check, with a number if the list has that name already. */
 struct str gw_checks_name(struct arena *a, const struct cl_check *list,
-    uint32_t n, struct str owner, struct str column);
+    uint32_t n, struct str owner, struct str column,
+    const struct cl_check *check);
 /* Under version 17, NOT NULL of a domain is a constraint. Returns its name, or
  * nothing if there is none. Its OID is sql_part_oid(t->id, 0). */
 #define GW_NOT_NULL_LABEL "not_null"
@@ -26,6 +27,11 @@ struct str gw_not_null_name(
 /* The name of the constraint with this OID, or nothing. */
 struct str gw_not_null_by_oid(
     struct arena *a, const struct sql_env *env, uint32_t oid);
+
+/* The primary key with WITHOUT OVERLAPS, or NULL. cl_table_primary leaves it
+ * out, because it does not tell rows apart by equality. */
+const struct cl_index *gw_temporal_primary(
+    const struct cl_catalog *c, const struct cl_table *t);
 
 struct expr;
 /* Whether a session of another role, with other settings, gets the same

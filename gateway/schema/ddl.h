@@ -52,7 +52,10 @@ struct gw_foreign_def {
 	uint32_t n_set;
 	bool not_valid;
 	bool deferrable, initially_deferred;
-	bool by_index; /* it must not get cl_foreign.by_columns */
+	bool by_index;   /* it must not get cl_foreign.by_columns */
+	bool unenforced; /* only with not_valid */
+	bool period;
+	struct str comment;
 };
 
 /* The placement options. `nodes` excludes `replication` and `zones`. */
@@ -146,7 +149,7 @@ struct gw_cluster_change {
 	uint32_t replication;
 	enum gw_flag joins; /* nodes join by themselves */
 	enum gw_flag maintenance;
-	enum gw_flag postgres_17;
+	uint32_t postgres; /* the version that clients see; 0: it stays */
 	bool sets_repair_after;
 	uint32_t repair_after_s;
 	uint32_t local_index_nodes; /* plus 1; 0: it stays */

@@ -929,13 +929,15 @@ gw_index_finds_children(const struct cl_foreign *f, const struct cl_index *i)
 		return false;
 	for (uint32_t k = 0; k < i->n_columns; k++)
 		ids[k] = i->columns[k].column;
-	return sql_foreign_fits(f->columns, f->n_columns, ids, i->n_columns);
+	return sql_foreign_fits(
+	    f->columns, sql_foreign_n_equal(f), ids, i->n_columns);
 }
 
 bool
 gw_pkey_finds_children(const struct cl_foreign *f, const struct cl_table *t)
 {
-	return sql_foreign_fits(f->columns, f->n_columns, t->pkey, t->n_pkey);
+	return sql_foreign_fits(
+	    f->columns, sql_foreign_n_equal(f), t->pkey, t->n_pkey);
 }
 
 /* Another foreign key may have got no index because this one was there. */

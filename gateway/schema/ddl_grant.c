@@ -65,7 +65,7 @@ privileges_of(const struct gw_grant *g, enum cl_acl_kind kind)
 {
 	uint32_t known = cl_acl_privileges(kind);
 
-	if (kind == CL_ACL_RELATION && (!g->all || g->postgres_17 || g->revoke))
+	if (kind == CL_ACL_RELATION && (!g->all || g->maintain || g->revoke))
 		known |= CL_MAINTAIN;
 	return g->all ? known : g->privileges & known;
 }
@@ -96,7 +96,7 @@ apply(const struct granting *x, const struct cl_acl_context *context,
 	const struct gw_grant *g = x->g;
 	struct arena *a = x->ch->own;
 	/* Under version 15, all other privileges bring MAINTAIN with them. */
-	bool shown = g->postgres_17 || owner_lacks_maintain(acl);
+	bool shown = g->maintain || owner_lacks_maintain(acl);
 
 	if (shown)
 		show_maintain(acl, context->owner, true);

@@ -11,7 +11,7 @@ struct gw_column_grant {
 };
 
 struct gw_grant {
-	bool postgres_17; /* the session sees MAINTAIN, and ALL includes it */
+	bool maintain; /* the session sees MAINTAIN, and ALL includes it */
 	bool revoke;
 	bool grant_option; /* WITH GRANT OPTION, GRANT OPTION FOR */
 	bool cascade;

@@ -10,6 +10,7 @@
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/journal.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/member_conflict.h"
@@ -148,6 +149,17 @@ gw_check_same_names(struct gw_change *ch, const struct cl_table *t)
 	return NULL;
 }
 
+/* Gives t columns that may be changed. */
+static struct cl_column *
+copy_columns(struct gw_change *ch, struct cl_table *t)
+{
+	struct cl_column *columns =
+	    arena_dup(ch->own, t->columns, t->n_columns * sizeof *columns);
+
+	t->columns = columns;
+	return columns;
+}
+
 static struct err *
 apply_name(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 {
@@ -156,6 +168,11 @@ apply_name(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	if (taken && o->kind == CL_TABLE)
 		taken->hint = NULL;
 	TRY(taken);
+	if (o->kind == CL_TABLE) {
+		struct cl_column *columns = copy_columns(ch, &o->u.table);
+
+		gw_not_null_keep_names(ch->own, e->env, &o->u.table, columns);
+	}
 	CL_FIELD(struct str, o, name_at) = e->text;
 	return o->kind == CL_TABLE ? gw_change_names(ch, e->env, &o->u.table)
 				   : NULL;
@@ -526,6 +543,20 @@ comment_column(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 }
 
 static struct err *
+comment_not_null(struct gw_change *ch, struct cl_table *t, const struct edit *e)
+{
+	struct cl_column *columns = copy_columns(ch, t);
+	const struct gw_not_null *x = gw_not_null_named(
+	    gw_not_nulls_of(ch->own, ch->catalog, t), e->target.name);
+
+	if (!x)
+		return dropped(ch, "constraint");
+	gw_not_null_set(ch->own, &columns[x->column - columns],
+	    GW_NOT_NULL_COMMENT, e->text);
+	return NULL;
+}
+
+static struct err *
 comment_check(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 {
 	uint32_t n;
@@ -534,7 +565,9 @@ comment_check(struct gw_change *ch, struct cl_object *o, const struct edit *e)
 	struct cl_check *copy;
 
 	if (!c)
-		return dropped(ch, "constraint");
+		return o->kind == CL_TABLE
+			   ? comment_not_null(ch, &o->u.table, e)
+			   : dropped(ch, "constraint");
 	copy = arena_dup(ch->own, list, n * sizeof *copy);
 	copy[c - list].comment = e->text;
 	CL_FIELD(const struct cl_check *, o, checks.items) = copy;

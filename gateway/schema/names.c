@@ -5,6 +5,7 @@
 #include "cluster/oid.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
+#include "gateway/schema/not_null.h"
 #include "sql/bind/user_type.h"
 
 /* table_column_seq, the longer part cut until it fits, never inside a
@@ -146,6 +147,11 @@ gw_is_constraint(
 		return true;
 	while ((i = cl_index_each(ch->catalog, t->id, &at)))
 		if (i->constraint && str_eq(i->name, name))
+			return true;
+	for (uint32_t k = 0; name.len && k < t->n_columns; k++)
+		if (cl_column_is_visible(&t->columns[k]) &&
+		    str_eq(gw_not_null_detail(&t->columns[k], GW_NOT_NULL_NAME),
+			name))
 			return true;
 	return cl_find_name(ch->catalog, CL_FOREIGN, t->id, name) ||
 	       gw_checks_find(t->checks, t->n_checks, name) ||

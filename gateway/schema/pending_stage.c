@@ -4,6 +4,7 @@
 #include "gateway/lock/rowlocks.h"
 #include "gateway/schema/empty.h"
 #include "gateway/schema/event_log.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
 
@@ -97,7 +98,8 @@ encoded(struct arena *a, const struct cl_object *o)
 }
 
 static bool
-keeps_checks(const struct cl_table *t, const struct cl_table *old)
+keeps_checks(
+    struct arena *a, const struct cl_table *t, const struct cl_table *old)
 {
 	for (uint32_t i = 0; i < old->n_checks; i++) {
 		uint32_t k = 0;
@@ -105,7 +107,8 @@ keeps_checks(const struct cl_table *t, const struct cl_table *old)
 		while (k < t->n_checks && !str_eq(t->checks[k].condition.text,
 					      old->checks[i].condition.text))
 			k++;
-		if (k == t->n_checks)
+		if (k == t->n_checks &&
+		    !gw_has_not_null_like(a, t, &old->checks[i]))
 			return false;
 	}
 	return true;
@@ -124,11 +127,12 @@ only_stricter(
 	if (after->deleted ||
 	    cl_object_decode(a, CL_TABLE, h->id, h->before, &old) ||
 	    t->n_columns != old.u.table.n_columns ||
-	    !keeps_checks(t, &old.u.table))
+	    !keeps_checks(a, t, &old.u.table))
 		return false;
 	columns = NEW_N(a, struct cl_column, t->n_columns + 1);
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		columns[i] = t->columns[i];
+		columns[i].not_null = old.u.table.columns[i].not_null;
 		if (!(old.u.table.columns[i].flags & CL_COL_NOT_NULL))
 			columns[i].flags &= ~CL_COL_NOT_NULL;
 	}

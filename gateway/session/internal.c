@@ -109,6 +109,47 @@ user_ev(void *arg)
 const struct ex_authors gw_authors = {
     role_for_ev, enter_role_ev, leave_role_ev, user_ev};
 
+/* ---- the role of a deferred trigger ---- */
+
+static uint32_t
+current_role_ev(void *arg, uint32_t owner)
+{
+	(void)owner;
+	return gw_session_of(arg)->role;
+}
+
+static struct ex_role_switch *
+enter_definer_ev(void *arg, struct arena *a, uint32_t role)
+{
+	struct gw_session *s = gw_session_of(arg);
+	struct ex_role_switch *was;
+
+	if (role == s->role)
+		return NULL;
+	was = NEW(a, struct ex_role_switch);
+	was->definer = gw_identity_set_definer(s, role);
+	if (s->stmt) {
+		was->as_role = s->stmt->as_role;
+		s->stmt->as_role = s->superuser ? 0 : role;
+	}
+	gw_session_settings_changed(s);
+	return was;
+}
+
+static void
+leave_definer_ev(void *arg, struct ex_role_switch *was)
+{
+	struct gw_session *s = gw_session_of(arg);
+
+	(void)gw_identity_set_definer(s, was->definer);
+	if (s->stmt)
+		s->stmt->as_role = was->as_role;
+	gw_session_settings_changed(s);
+}
+
+const struct ex_authors gw_definers = {
+    current_role_ev, enter_definer_ev, leave_definer_ev, user_ev};
+
 static const struct sql_name *
 target_of(const struct sql_stmt *stmt)
 {

@@ -10,6 +10,7 @@
 #include "expr/text/locale.h"
 #include "gateway/auth/auth.h"
 #include "gateway/schema/ddl_settings.h"
+#include "gateway/schema/version.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/session_int.h"
 #include "gateway/settings/program_options.h"
@@ -189,20 +190,6 @@ apply_defaults(struct gw_session *s, struct arena *a,
 	}
 }
 
-static bool
-sees_17(struct gw_session *s, struct arena *a)
-{
-	const struct cl_catalog *c = gw_worker_catalog(s->w);
-	struct str list =
-	    gw_defaults_of(a, c, (struct gw_defaults_key){s->database, 0});
-	struct str name, value;
-
-	while (cl_options_next(&list, &name, &value))
-		if (str_eq(name, STR(GW_VERSION_SETTING)))
-			return str_eq(value, STR("17"));
-	return cl_catalog_cluster(c)->postgres_17;
-}
-
 /* The binder reads the list from the catalog; this copy is for SHOW. */
 static void
 show_overridable(struct gw_session *s, struct arena *a)
@@ -245,8 +232,8 @@ gw_settings_login(struct gw_session *s)
 
 	gw_identity_start(s);
 	apply_presets(s, a);
-	if (sees_17(s, a))
-		gw_settings_show_17(s->settings);
+	gw_settings_show_version(s->settings,
+	    gw_database_version(a, gw_worker_catalog(s->w), s->database));
 	show_overridable(s, a);
 	gw_settings_follow(s);
 	gw_settings_trust(s->settings, true);

@@ -52,7 +52,7 @@ checks_reset(const struct gw_session *s)
 {
 	const struct gw_derived *d = gw_settings_derived(s->settings);
 
-	return d->postgres_17 &&
+	return d->postgres >= 17 &&
 	       (!d->compat_level || d->compat_level > SQL_RELEASE_10);
 }
 

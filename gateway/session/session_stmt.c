@@ -60,7 +60,8 @@ struct err *
 gw_session_parse(struct gw_session *s, struct arena *a, struct str text,
     struct sql_stmt **stmts, size_t *n)
 {
-	struct parse p = {.text = text, .follows_17 = gw_follows_17(s)};
+	struct parse p = {
+	    .text = text, .follows_17 = gw_rules_version(s) >= 17};
 	bool idle = !s->running;
 
 	TRY(gw_check_backslash_quote(s->settings, a, text));
@@ -256,9 +257,10 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->database = s->database_name;
 	ex->backend_pid = s->pid;
 	memset(env, 0, sizeof *env);
-	env->postgres_17 = gw_settings_derived(s->settings)->postgres_17;
-	ex->version = env->postgres_17 ? VERSION_TEXT(GW_VERSION_17)
-				       : VERSION_TEXT(GW_VERSION_15);
+	env->postgres = gw_settings_derived(s->settings)->postgres;
+	ex->version = env->postgres == 18   ? VERSION_TEXT(GW_VERSION_18)
+		      : env->postgres == 17 ? VERSION_TEXT(GW_VERSION_17)
+					    : VERSION_TEXT(GW_VERSION_15);
 	env->catalog = c;
 	env->database = s->database;
 	env->locale_of = foreign_locale(s);

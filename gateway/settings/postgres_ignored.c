@@ -30,7 +30,7 @@ static const struct rule rules[] = {
      "max_notify_queue_pages max_replication_slots max_slot_wal_keep_size "
      "summarize_wal file_extend_method restart_after_crash cluster_name "
      "dynamic_library_path icu_validation_level bonjour* "
-     "track_activity_query_size pg_stat_statements.max",
+     "io_* file_copy_method track_activity_query_size pg_stat_statements.max",
 	NULL, false, "it tunes a mechanism that skaidb does not have"},
     {"hot_standby* max_standby_* primary_conninfo primary_slot_name "
      "recovery_* restore_command archive_cleanup_command "

@@ -334,7 +334,7 @@ derive(struct gw_settings *s)
 	d->pushdown = on(s, "skaidb.pushdown") && nodes_agree(&d->ex);
 	derive_planning(s, d);
 	d->trace = on(s, "skaidb.trace");
-	d->postgres_17 = strcmp(now(s, GW_VERSION_SETTING), "17") == 0;
+	d->postgres = (uint32_t)strtoul(now(s, GW_VERSION_SETTING), NULL, 10);
 	d->strict_drop = on(s, "skaidb.strict_drop");
 	d->drop_unreachable = on(s, "skaidb.drop_unreachable");
 	d->validate_writes = now(s, "skaidb.validate_writes");
@@ -725,11 +725,16 @@ gw_setting_preset(struct gw_settings *s, const char *name, const char *value)
 }
 
 void
-gw_settings_show_17(struct gw_settings *s)
+gw_settings_show_version(struct gw_settings *s, uint32_t version)
 {
-	gw_setting_preset(s, GW_VERSION_SETTING, "17");
-	gw_setting_preset(s, "server_version", GW_VERSION_17);
-	gw_setting_preset(s, "server_version_num", "170004");
+	const bool is_18 = version == 18;
+
+	if (version == 15)
+		return;
+	gw_setting_preset(s, GW_VERSION_SETTING, is_18 ? "18" : "17");
+	gw_setting_preset(
+	    s, "server_version", is_18 ? GW_VERSION_18 : GW_VERSION_17);
+	gw_setting_preset(s, "server_version_num", is_18 ? "180001" : "170004");
 	derive(s);
 }
 

@@ -19,6 +19,7 @@ struct gw_settings;
 #define GW_VERSION_SETTING "skaidb.postgres_version"
 #define GW_VERSION_15      "15.4"
 #define GW_VERSION_17      "17.4"
+#define GW_VERSION_18      "18.1"
 
 /* What statements need at hand. */
 struct gw_derived {
@@ -54,7 +55,7 @@ struct gw_derived {
 	bool track_statements, track_utilities; /* pg_stat_statements */
 	struct keepalive keepalive;             /* the tcp_* parameters */
 	bool drop_unreachable, strict_drop;
-	bool postgres_17;
+	uint32_t postgres;               /* the version that the session sees */
 	uint32_t compat_level;           /* expr/level.h; 0: the cluster's */
 	uint64_t transaction_timeout_us; /* 0 = none */
 	enum gw_log_class {

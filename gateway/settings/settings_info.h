@@ -36,7 +36,7 @@ void gw_setting_note_mode(struct gw_settings *s, const char *name);
 /* Sets a read-only parameter to what the gateway is configured with. */
 void gw_setting_preset(
     struct gw_settings *s, const char *name, const char *value);
-/* Makes a new session see PostgreSQL 17. */
-void gw_settings_show_17(struct gw_settings *s);
+/* Makes a new session see that version of PostgreSQL. */
+void gw_settings_show_version(struct gw_settings *s, uint32_t version);
 
 #endif

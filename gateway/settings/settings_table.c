@@ -452,6 +452,7 @@ const struct setting gw_setting_table[] = {
     BOOL("enable_bitmapscan", "on",
 	"Lets the planner combine indexes, and use inverted indexes if "
 	"enable_indexscan is on too."),
+    UNUSED_BOOL("enable_distinct_reordering", "on"),
     UNUSED_BOOL("enable_gathermerge", "on"),
     UNUSED_BOOL("enable_group_by_reordering", "on"),
     BOOL("enable_hashagg", "on",
@@ -479,6 +480,7 @@ const struct setting gw_setting_table[] = {
     UNUSED_BOOL("enable_partitionwise_aggregate", "off"),
     UNUSED_BOOL("enable_partitionwise_join", "off"),
     UNUSED_BOOL("enable_presorted_aggregate", "on"),
+    UNUSED_BOOL("enable_self_join_elimination", "on"),
     BOOL("enable_seqscan", "on",
 	"Lets the planner read a whole table where an index would do."),
     BOOL("enable_sort", "on",
@@ -532,6 +534,7 @@ const struct setting gw_setting_table[] = {
     ENUM("IntervalStyle", "postgres", SETTING_REPORT,
 	"postgres,postgres_verbose,sql_standard,iso_8601",
 	"Sets the display format for interval values."),
+    SHOWN(TEXT, "io_method", "sync", NO_EFFECT),
     UNUSED(BLOCKS, "io_combine_limit", "128kB", 1, 32),
     {"is_superuser", SETTING_BOOL, "off", SETTING_REPORT | SETTING_READONLY, 0,
 	0, NULL, NULL, "Shows whether the current user is a superuser."},
@@ -622,6 +625,7 @@ const struct setting gw_setting_table[] = {
     SHOWN(INT, "max_wal_senders", "100",
 	"As many as slots. Replication connections count as ordinary ones."),
     SHOWN(INT, "max_worker_processes", "0", NO_EFFECT),
+    UNUSED_BOOL("md5_password_warnings", "on"),
     UNUSED(BLOCKS, "min_parallel_index_scan_size", "512kB", 0, 715827882),
     UNUSED(BLOCKS, "min_parallel_table_scan_size", "8MB", 0, 715827882),
     UNUSED_BOOL("parallel_leader_participation", "on"),
@@ -744,7 +748,7 @@ const struct setting gw_setting_table[] = {
 	"Lists the names of newer built-in objects that users' objects hide in "
 	"this database. ALTER DATABASE sets it."},
     ENUM(GW_VERSION_SETTING, "15", SETTING_READONLY | SETTING_SUPERUSER,
-	"15,17",
+	"15,17,18",
 	"Shows the version of PostgreSQL that the session sees. ALTER CLUSTER "
 	"and ALTER DATABASE set it for new sessions."),
     {EX_PREFER_USER_OBJECTS, SETTING_BOOL, "off", SETTING_SUPERUSER, 0, 0, NULL,
@@ -840,6 +844,7 @@ const struct setting gw_setting_table[] = {
     UNUSED(INT, "vacuum_multixact_freeze_min_age", "5000000", 0, 1000000000),
     UNUSED(
 	INT, "vacuum_multixact_freeze_table_age", "150000000", 0, 2000000000),
+    UNUSED_BOOL("vacuum_truncate", "on"),
     SHOWN(INT, "wal_block_size", "8192", NO_EFFECT),
     RESERVED_ENUM("wal_compression", "off", "pglz,lz4,zstd,on,off"),
     SHOWN(TEXT, "wal_level", "logical",

@@ -130,13 +130,13 @@ gw_acl_array(struct arena *a, const struct sql_env *env,
 	for (uint32_t i = 0; i < acl->n; i++) {
 		struct cl_grant g = acl->items[i];
 
-		if (!env->postgres_17 && g.rights & CL_MAINTAIN &&
+		if (env->postgres < 17 && g.rights & CL_MAINTAIN &&
 		    g.grantee != g.grantor &&
 		    gw_query_dumps(gw_session_of(env->ex->arg))) {
 			items[n++] = dumped_maintain(a, env, g);
 			continue;
 		}
-		if (env->postgres_17)
+		if (env->postgres >= 17)
 			cl_grant_show_maintain(&g, true);
 		else
 			g.rights &=
@@ -233,7 +233,7 @@ BODY(acldefault)
 			    defaults[i].public, owner);
 		if (*defaults[i].owner)
 			items[count++] = item(ctx->arena, call.catalog, owner,
-			    kind == 'r' && call.env.postgres_17
+			    kind == 'r' && call.env.postgres >= 17
 				? "arwdDxtm"
 				: defaults[i].owner,
 			    owner);

@@ -385,8 +385,8 @@ gw_address_in(
 }
 
 /* Returns the catalog object that may have the address. */
-static const struct cl_object *
-owner_of(const struct cl_catalog *c, uint32_t catalog, uint32_t oid)
+const struct cl_object *
+gw_address_owner(const struct cl_catalog *c, uint32_t catalog, uint32_t oid)
 {
 	const struct cl_object *o = NULL;
 	uint32_t at = 0, table, attnum;
@@ -414,7 +414,8 @@ gw_address_find(struct arena *a, const struct sql_env *env, uint32_t catalog,
     uint32_t oid, uint32_t attnum)
 {
 	struct listing l = {a, env,
-	    gw_addresses_of(a, env, owner_of(env->catalog, catalog, oid))};
+	    gw_addresses_of(
+		a, env, gw_address_owner(env->catalog, catalog, oid))};
 	const struct gw_system *s =
 	    catalog == GW_PG_CLASS ? gw_system_by_oid(oid) : NULL;
 	const struct ex_func *f = catalog == GW_PG_PROC ? ex_func(oid) : NULL;

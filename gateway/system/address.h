@@ -32,6 +32,9 @@ struct gw_addresses gw_addresses_of(
     struct arena *a, const struct sql_env *env, const struct cl_object *o);
 const struct gw_address *gw_address_in(
     struct gw_addresses list, uint32_t catalog, uint32_t oid, uint32_t attnum);
+/* The catalog object among whose addresses this one may be, or NULL. */
+const struct cl_object *gw_address_owner(
+    const struct cl_catalog *c, uint32_t catalog, uint32_t oid);
 /* Also finds built-in types, functions, relations and schemas. May return NULL.
  */
 const struct gw_address *gw_address_find(struct arena *a,

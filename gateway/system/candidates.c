@@ -110,13 +110,33 @@ gw_with_name(struct gw_fill *f, struct str name)
 	return sorted(list);
 }
 
+/* No link leads from a derived or inherited name of a NOT NULL to its table.
+ * Only the names that other kinds of constraint get by default are excluded. */
+static bool
+may_name_not_null(struct str name)
+{
+	static const char *const endings[] = {
+	    "_pkey", "_fkey", "_key", "_check"};
+
+	for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
+		const struct str end = str_c(endings[i]);
+
+		if (name.len > end.len &&
+		    str_eq(str_skip(name, name.len - end.len), end))
+			return false;
+	}
+	return true;
+}
+
 struct gw_candidates
 gw_with_constraint(struct gw_fill *f, struct str name)
 {
 	const struct str label = STR("_" GW_NOT_NULL_LABEL);
 	struct gw_candidates list = gw_with_name(f, name);
 
-	for (size_t i = 1; f->env->postgres_17 && i < name.len; i++) {
+	if (f->env->postgres >= 18 && may_name_not_null(name))
+		return gw_in_database(f);
+	for (size_t i = 1; f->env->postgres >= 17 && i < name.len; i++) {
 		if (!str_has_prefix(str_skip(name, i), label))
 			continue;
 		/* The name of the domain may have been cut. */
@@ -168,6 +188,8 @@ gw_tables_with_constraint(struct gw_fill *f, struct str name)
 	struct gw_candidates list = {0};
 	const struct cl_object *o;
 
+	if (f->env->postgres >= 18 && may_name_not_null(name))
+		return gw_in_database(f);
 	for (size_t at = 0; (o = cl_each_with_name(c, name, &at));)
 		add(f, &list,
 		    cl_find(c, CL_TABLE,

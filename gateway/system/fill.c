@@ -8,8 +8,8 @@
 #include "gateway/session/context.h"
 #include "gateway/session/txn/txn_definitions.h"
 #include "gateway/system/caller.h"
-#include "gateway/system/postgres_17.h"
 #include "gateway/system/relation.h"
+#include "gateway/system/versions.h"
 #include "sql/access/need.h"
 #include "sql/bind/compatibility.h"
 
@@ -18,26 +18,33 @@
 
 /* ---- columns ---- */
 
-/* Finds a renamed column. For one that only the other form has, returns the
- * spare place after the row. */
+static uint32_t
+position_in(const struct gw_system *s, struct str name)
+{
+	uint32_t i = 0;
+
+	while (i < s->table.n_columns &&
+	       !str_eq(str_c(s->table.columns[i].name), name))
+		i++;
+	return i;
+}
+
+/* Finds a renamed column. For one that only another form has, returns the spare
+ * place after the row. */
 static uint32_t
 other_column(struct gw_fill *f, const char *name)
 {
-	const struct gw_system *s = f->system;
+	const struct gw_system *s = f->system,
+			       *other = gw_system_by_oid(s->table.oid);
 	const struct gw_column_change *c =
-	    gw_column_change(s->table.name, name);
-	uint32_t i = 0;
+	    gw_column_change(17, s->table.name, name);
 
-	ASSERT(s->other);
-	while (c && c->edit == GW_RENAME && i < s->table.n_columns &&
-	       !str_eq(str_c(s->table.columns[i].name),
-		   str_of(c->columns, strcspn(c->columns, " "))))
-		i++;
 	if (c && c->edit == GW_RENAME)
-		return f->at = i;
-	while (strcmp(s->other->table.columns[i].name, name) != 0) {
-		i++;
-		ASSERT(i < s->other->table.n_columns);
+		return f->at = position_in(
+			   s, str_of(c->columns, strcspn(c->columns, " ")));
+	while (position_in(other, str_c(name)) == other->table.n_columns) {
+		other = other->newer;
+		ASSERT(other);
 	}
 	return s->table.n_columns;
 }
@@ -368,8 +375,8 @@ gw_system_fill(const struct sql_virtual *t, const struct sql_env *env,
 	    .out = out};
 	struct err *e;
 
-	if (f.system->other && t->columns == f.system->other->table.columns)
-		f.system = f.system->other;
+	while (f.system->newer && t->columns != f.system->table.columns)
+		f.system = f.system->newer;
 	/* In PostgreSQL these views call a restricted function, and a view does
 	 * not lend its owner's EXECUTE privilege. */
 	if (t->restricted && !t->is_table && !t->secret)

@@ -4,24 +4,24 @@
 
 #include "base/order.h"
 #include "gateway/session/context.h"
-#include "gateway/system/postgres_17.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/virtual.h"
+#include "gateway/system/versions.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/new_names.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/system_row.h"
 
 #define SYSTEM_MAX     320
-#define FORMS_17_MAX   32
-#define COLUMNS_MAX    5120
+#define FORMS_MAX      64
+#define COLUMNS_MAX    6144
 #define NAME_BYTES_MAX (COLUMNS_MAX * 20)
 
 static struct gw_system systems[SYSTEM_MAX]; /* by OID */
 static const struct gw_system *by_name[SYSTEM_MAX];
 static size_t n_systems;
-static struct gw_system forms_17[FORMS_17_MAX];
-static size_t n_forms_17;
+static struct gw_system forms[FORMS_MAX];
+static size_t n_forms;
 static struct sql_virtual_column columns[COLUMNS_MAX];
 static size_t n_columns;
 static char names[NAME_BYTES_MAX];
@@ -81,6 +81,7 @@ add_relation(const struct gw_relation *def)
 
 	ASSERT(n_systems < SYSTEM_MAX && def->oid && def->oid < CL_ID_FIRST);
 	s->def = def;
+	s->version = def->since ? def->since : 15;
 	s->table = (struct sql_virtual){
 	    .schema = def->schema ? def->schema : "pg_catalog",
 	    .name = def->name,
@@ -101,47 +102,61 @@ add_relation(const struct gw_relation *def)
 	add_columns(s, def->columns);
 	s->row_type = def->row_type;
 	s->array_type = def->array_type;
-	if (s->schema && !s->row_type && !def->only_17) {
+	if (s->schema && !s->row_type && !def->since) {
 		s->row_type = sql_system_row_define(&s->table, s->schema);
 		s->array_type = s->row_type | EX_USER_ARRAY;
 	}
 }
 
 static void
-derive_form_17(struct gw_system *old)
+copy_column(struct gw_system *s, const struct gw_system *old, uint32_t from)
 {
-	const char *rest = old->def->columns;
-	struct gw_system *s = &forms_17[n_forms_17];
+	const uint32_t to = s->table.n_columns++;
+
+	ASSERT(n_columns + 1 < COLUMNS_MAX);
+	columns[n_columns++] = old->table.columns[from];
+	if (from >= 64 || to >= 64)
+		return;
+	s->not_null |= (old->not_null >> from & 1) << to;
+	s->table.keys |= (old->table.keys >> from & 1) << to;
+	s->table.coarse_keys |= (old->table.coarse_keys >> from & 1) << to;
+	s->table.schema_keys |= (old->table.schema_keys >> from & 1) << to;
+}
+
+/* Returns the form for the version, which is `old` if nothing differs. */
+static struct gw_system *
+derive_form(struct gw_system *old, uint32_t version)
+{
+	const struct sql_virtual *was = &old->table;
+	struct gw_system *s = &forms[n_forms];
 	uint32_t i = 0;
 
-	while (i < old->table.n_columns &&
-	       !gw_column_change(old->table.name, old->table.columns[i].name))
+	while (i < was->n_columns &&
+	       !gw_column_change(version, was->name, was->columns[i].name))
 		i++;
-	if (i == old->table.n_columns)
-		return;
-	n_forms_17++;
-	ASSERT(n_forms_17 < FORMS_17_MAX);
+	if (i == was->n_columns)
+		return old;
+	n_forms++;
+	ASSERT(n_forms < FORMS_MAX);
 	*s = *old;
-	s->is_17 = true;
-	s->other = old;
-	old->other = s;
+	s->version = version;
+	old->newer = s;
 	s->table.columns = &columns[n_columns];
 	s->table.n_columns = 0;
 	s->not_null = s->table.keys = s->table.coarse_keys = 0;
 	s->table.schema_keys = 0;
-	for (i = 0; i < old->table.n_columns; i++) {
-		const struct gw_column_change *c = gw_column_change(
-		    old->table.name, old->table.columns[i].name);
+	for (i = 0; i < was->n_columns; i++) {
+		const struct gw_column_change *c =
+		    gw_column_change(version, was->name, was->columns[i].name);
 
 		if (c && c->edit != GW_ADD_AFTER)
 			add_columns(s, c->columns);
 		if (!c || c->edit < GW_REPLACE)
-			add_column(s, rest);
+			copy_column(s, old, i);
 		if (c && c->edit == GW_ADD_AFTER)
 			add_columns(s, c->columns);
-		rest += strcspn(rest, ",");
-		rest += strspn(rest, ", ");
 	}
+	return s;
 }
 
 void
@@ -181,7 +196,7 @@ gw_system_index(void)
 	qsort(systems, n_systems, sizeof *systems, order_oids);
 	for (size_t i = 0; i < n_systems; i++) {
 		by_name[i] = &systems[i];
-		derive_form_17(&systems[i]);
+		(void)derive_form(derive_form(&systems[i], 17), 18);
 	}
 	qsort(by_name, n_systems, sizeof *by_name, order_names);
 	for (size_t i = 1; i < n_systems; i++)
@@ -192,11 +207,13 @@ gw_system_index(void)
 /* ---- finding ---- */
 
 const struct gw_system *
-gw_system_as(const struct gw_system *s, bool of_17)
+gw_system_as(const struct gw_system *s, uint32_t version)
 {
-	if (!s || (s->def->only_17 && !of_17))
+	if (!s || s->def->since > version)
 		return NULL;
-	return s->other && s->is_17 != of_17 ? s->other : s;
+	while (s->newer && s->newer->version <= version)
+		s = s->newer;
+	return s;
 }
 
 const struct gw_system *
@@ -283,8 +300,8 @@ gw_system_find(
 		if (schema || strcmp(name->schema, "skaidb") == 0)
 			s = gw_system_by_name(schema, str_c(name->name));
 	}
-	if (s && (s->other || s->def->only_17))
-		s = gw_system_as(s, sql_sees_catalogs_17(env));
+	if (s && (s->newer || s->def->since))
+		s = gw_system_as(s, sql_catalogs_version(env));
 	if (!s)
 		return gw_virtual_find(a, env, name);
 	if (shows_objects(s))

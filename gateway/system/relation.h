@@ -46,7 +46,8 @@ struct gw_relation {
 	bool is_table;   /* pg_class shows a table instead of a view */
 	bool shared;     /* the same in all databases */
 	bool restricted; /* only superusers may read it */
-	bool only_17;    /* PostgreSQL 15 lacks it; it has no row type */
+	/* The first version that has it, if not 15. It then has no row type. */
+	uint32_t since;
 	/* Its column with passwords, which only superusers and their views may
 	 * read. */
 	const char *secret;
@@ -77,22 +78,21 @@ struct gw_system {
 	uint32_t schema;               /* its id; 0 for schema skaidb */
 	uint64_t not_null;             /* bits by column */
 	uint32_t row_type, array_type; /* OIDs in pg_type; 0: none */
-	/* The form for the other version, if the columns differ
-	 * (postgres_17.h). */
-	const struct gw_system *other;
-	bool is_17; /* this is the form for PostgreSQL 17 */
+	/* The form for a later version whose columns differ (versions.h). */
+	const struct gw_system *newer;
+	uint32_t version; /* the first that has this form */
 };
 
 /* gateway/builtin.c adds all relations before main, and then indexes them. */
 void gw_system_add(const struct gw_relations *list);
 void gw_system_index(void);
 
-/* The form of s for the version; NULL if that has none. s may be NULL. */
-const struct gw_system *gw_system_as(const struct gw_system *s, bool of_17);
+/* Given the oldest form of a relation or NULL, returns the form for the
+ * version; NULL if that has none. */
+const struct gw_system *gw_system_as(
+    const struct gw_system *s, uint32_t version);
 
-/* Each returns the form for PostgreSQL 15, or NULL if there is no such
- * relation.
- */
+/* Each returns the oldest form, or NULL if there is no such relation. */
 const struct gw_system *gw_system_at(size_t n);
 const struct gw_system *gw_system_by_oid(uint32_t oid);
 const struct gw_system *gw_system_by_name(uint32_t schema, struct str name);
@@ -142,7 +142,7 @@ bool gw_wants(struct gw_fill *f, const char *column);
 
 /* Set a column of the next row; fastest in the order of the columns. One that
  * is not set is NULL, or zero, false or empty if it is NOT NULL. What a value
- * points to must last until gw_emit. A column that only the other version of
+ * points to must last until gw_emit. A column that only another version of
  * PostgreSQL has is ignored. */
 void gw_set(struct gw_fill *f, const char *column, struct val v);
 /* Integers, OIDs, reg* types, xid, timestamps and floating-point numbers. */

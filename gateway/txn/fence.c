@@ -13,6 +13,7 @@
 #include "gateway/worker/worker.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_loose.h"
+#include "sql/constraint/foreign_period.h"
 #include "sql/constraint/foreign_route.h"
 
 /* The foreign keys that refer to rows of one table. */
@@ -412,20 +413,41 @@ check_before_rewrite(const struct gw_fence *f, const struct sql_foreign *k,
 	return old ? others(f, old, a, req, found) : NULL;
 }
 
+/* The periods of which the write set adds a parent. No other transaction can
+ * add one where this one has removed another. */
+static struct err *
+list_added_periods(const struct gw_fence *f, const struct sql_foreign *k,
+    struct arena *a, struct sql_periods **added)
+{
+	const struct gw_overlay *o = f->overlay;
+
+	*added = sql_periods_new(a, k);
+	for (const struct gw_row_change *c = gw_overlay_newest(o); c;
+	     c = c->older)
+		if (c->table->t->id == k->key->id && !c->idle && c->value.len &&
+		    gw_overlay_any(o, k->key->id, c->key) == c)
+			TRY(sql_periods_add(*added, c->key));
+	return NULL;
+}
+
 /* All keys that go and that one foreign key is about, from item `first` on. */
 static struct err *
 look_for(const struct gw_fence *f, uint32_t first, struct arena *a, bool *found)
 {
 	const struct sql_foreign *k = f->items[first].k;
 	struct str *keys = NEW_N(a, struct str, f->n - first);
+	struct sql_periods *added = NULL;
 	uint32_t n = 0;
 
+	if (k->f->period)
+		TRY(list_added_periods(f, k, a, &added));
 	for (uint32_t i = first; i < f->n; i++)
 		if (f->items[i].k == k)
 			keys[n++] = f->items[i].key;
 	for (uint32_t at = 0; at < n && !*found;) {
 		struct sql_children_req req = {.keys = &keys[at],
-		    .n_keys = sql_children_most(&keys[at], n - at)};
+		    .n_keys = sql_children_most(&keys[at], n - at),
+		    .cover = added};
 
 		TRY(others(f, k, a, &req, found));
 		if (*found)

@@ -15,7 +15,6 @@
 #define VALUES_MAX       1000000u /* rows times columns */
 #define KEPT_ROWS        300u
 #define KEPT_BYTES       (64u << 10) /* of one column */
-#define STORED_BYTES     (2u << 20)
 #define LISTS_PER_COLUMN 3u
 
 struct run {
@@ -297,7 +296,8 @@ compute(void *arg)
 	struct sql_analysis *x = &r->x;
 
 	make_vectors(r);
-	x->budget = STORED_BYTES / LISTS_PER_COLUMN / (x->table->n_columns + 1);
+	x->budget = SQL_STATISTICS_BYTES_MAX / LISTS_PER_COLUMN /
+		    (x->table->n_columns + 1);
 	for (; x->budget; x->budget /= 4, arena_reset(x->arena)) {
 		struct sql_statistics s = {.rows = (uint64_t)x->total,
 		    .sampled = x->n,
@@ -309,7 +309,7 @@ compute(void *arg)
 			TRY(add_extended(x, &s));
 		}
 		r->stored = sql_statistics_encode(x->arena, &s);
-		if (r->stored.len <= STORED_BYTES)
+		if (r->stored.len <= SQL_STATISTICS_BYTES_MAX)
 			return x->how->check(x->how->arg, r->arena);
 	}
 	return ERR(r->arena, ERRCODE_PROGRAM_LIMIT_EXCEEDED,

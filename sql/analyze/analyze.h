@@ -6,7 +6,8 @@
 #include "cluster/catalog.h"
 #include "sql/plan/statistics.h"
 
-#define SQL_DEFAULT_TARGET 100u
+#define SQL_DEFAULT_TARGET       100u
+#define SQL_STATISTICS_BYTES_MAX (2u << 20) /* of the stored form */
 
 struct ex_row_sample;
 

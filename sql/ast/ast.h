@@ -260,6 +260,7 @@ struct sql_vacuum {
 	struct sql_vacuum_columns {
 		const char **names;
 		uint32_t n; /* 0: all */
+		bool only;  /* without the table's partitions */
 	} * columns;        /* for each table */
 };
 
@@ -339,6 +340,8 @@ struct sql_stmt {
 	struct str text;   /* its part of the whole text, trimmed */
 	uint32_t n_params; /* the highest $n in it */
 	bool newer_syntax; /* see sql_has_newer_syntax */
+	/* What it defines that only version 18 can show, or NULL. */
+	const char *needs_18;
 	/* The argument of AS OF SYSTEM TIME, or NULL. Under EXPLAIN, PREPARE
 	 * and COPY, the inner statement has it. */
 	struct sql_expr *as_of;

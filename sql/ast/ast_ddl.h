@@ -50,7 +50,7 @@ enum sql_constraint_kind {
 	SQL_CON_NULL,
 	SQL_CON_NOT_NULL,
 	SQL_CON_DEFAULT,   /* expr */
-	SQL_CON_GENERATED, /* expr: GENERATED ALWAYS AS (expr) STORED */
+	SQL_CON_GENERATED, /* expr, is_virtual */
 	SQL_CON_IDENTITY,  /* always, options */
 	SQL_CON_CHECK,     /* expr */
 	SQL_CON_PRIMARY_KEY,
@@ -79,8 +79,15 @@ struct sql_constraint {
 	bool deferrable;
 	bool deferred;
 	bool nulls_not_distinct;
-	/* PRIMARY KEY, UNIQUE, FOREIGN KEY of a table; a column's own has
-	 * none. */
+	bool is_virtual;
+	bool not_null;           /* a check that stands for a NOT NULL */
+	bool keeps_deferral;     /* ALTER CONSTRAINT does not mention it */
+	bool period, ref_period; /* the last of the columns is a PERIOD */
+	uint8_t temporal;        /* EXCLUDE: as cl_index.temporal */
+	enum { SQL_ENFORCED = 1, SQL_NOT_ENFORCED } enforcement; /* or 0 */
+	const char *comment; /* of a foreign key that is defined again */
+	/* NOT NULL, PRIMARY KEY, UNIQUE, FOREIGN KEY of a table; a column's own
+	 * has none. */
 	const char **columns;
 	uint32_t n_columns;
 	const char **including;

@@ -23,6 +23,7 @@ struct sql_target {
 struct sql_targets {
 	struct sql_target *items;
 	uint32_t n;
+	const char *old_name, *new_name; /* RETURNING WITH, or NULL */
 };
 
 enum sql_from_kind {

@@ -360,7 +360,7 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		return NULL;
 	if (is_plain_json(e, args))
 		return sql_bind_json(c, e, args, out);
-	if (c->b->env->postgres_17 && !call->name.schema && n != 1 &&
+	if (c->b->env->postgres >= 17 && !call->name.schema && n != 1 &&
 	    sql_json_reserves(call->name.name))
 		return err_at(ERR(c->b->arena, ERRCODE_SYNTAX_ERROR,
 				  "invalid arguments for %s", call->name.name),

@@ -25,6 +25,11 @@
  * settled. */
 #define SQL_AGG_COL 0x40000000u
 
+/* The ids of functions that only the binder calls, and that never travel. */
+#define SQL_FUNC_OLD_ROW        3110297u
+#define SQL_FUNC_NEW_ROW        3110298u
+#define SQL_FUNC_UNBOUND_COLUMN 3110299u
+
 struct sql_query;
 
 struct sql_out {

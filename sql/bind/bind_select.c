@@ -311,7 +311,8 @@ select_from_values(struct arena *a, const struct sql_select *s)
 	outer->kind = SQL_SELECT_PLAIN;
 	outer->from = arena_dup(a, &from, sizeof from);
 	outer->n_from = 1;
-	outer->targets = (struct sql_targets){NEW(a, struct sql_target), 1};
+	outer->targets =
+	    (struct sql_targets){.items = NEW(a, struct sql_target), .n = 1};
 	outer->targets.items->expr = star;
 	return outer;
 }

@@ -12,6 +12,7 @@
 #include "sql/bind/user_cast.h"
 #include "sql/bind/user_type.h"
 #include "sql/constraint/author.h"
+#include "sql/parse/lex.h"
 
 /* How deep the test of one domain may run the test of another. */
 #define NESTING_MAX 8
@@ -106,6 +107,28 @@ note_column_ev(const struct expr *e, void *arg)
 	return false;
 }
 
+/* The bound condition has the inputs of a virtual column in its place. */
+static void
+name_by_virtual(struct arena *a, const struct cl_table *t,
+    const struct sql_expr *e, struct str *column)
+{
+	const struct cl_column *named = NULL;
+	uint32_t n = 0;
+	bool any = false;
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		any |= t->columns[i].is_virtual;
+	for (uint32_t i = 0; any && i < t->n_columns; i++)
+		if (sql_column_visible(&t->columns[i]) &&
+		    sql_expr_find_column(
+			a, e, arena_cstr(a, t->columns[i].name))) {
+			named = &t->columns[i];
+			n++;
+		}
+	if (any)
+		*column = n == 1 ? named->name : STR_NONE;
+}
+
 struct err *
 sql_check_define(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_expr *e,
@@ -125,6 +148,7 @@ sql_check_define(struct arena *a, const struct sql_env *env,
 	    sql_expr_find_column(
 		a, e, arena_cstr(a, t->columns[position].name)))
 		*column = t->columns[position].name;
+	name_by_virtual(a, t, e, column);
 	*out = sql_recorded(recording, str_c(sql_deparse(a, e)));
 	return NULL;
 }
@@ -147,9 +171,26 @@ sql_check_bind(struct arena *a, const struct sql_env *env,
 	sql_author_leave(env->ex, entered);
 	if (e)
 		e->position = 0;
+	else if (check->unenforced)
+		*out = ex_const(a, val_bool(true));
 	else
 		*out = sql_authored(a, *out, t->n_columns, author);
 	return e;
+}
+
+/* The column is the first name in the text. */
+struct str
+sql_not_null_column(struct arena *a, const struct cl_check *check)
+{
+	struct sql_lexer x = {check->condition.text, 0};
+	struct sql_token t;
+
+	do
+		t = sql_lex_next(&x);
+	while (t.kind == SQL_TOK_CHAR);
+	return t.kind == SQL_TOK_WORD || t.kind == SQL_TOK_QUOTED
+		   ? str_c(sql_token_name(a, x.text, t))
+		   : STR_NONE;
 }
 
 struct err *

@@ -24,6 +24,8 @@ struct err *sql_check_define(struct arena *a, const struct sql_env *env,
 /* A stored condition, over a row of values by position in t->columns. */
 struct err *sql_check_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_check *check, struct expr **out);
+/* The name of the column of a check that has cl_check.not_null. */
+struct str sql_not_null_column(struct arena *a, const struct cl_check *check);
 /* A check is violated only if its condition is false, and not if it is NULL. */
 struct err *sql_check_test(
     const struct ex_ctx *ctx, const struct expr *condition, bool *violated);

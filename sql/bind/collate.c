@@ -814,7 +814,9 @@ order_by_keys(struct sql_bind *b, struct ex_collation c, struct expr **e)
 	if (!needs_keys(b, (*e)->args[0]->type, c.id))
 		return NULL;
 	c = key_collation(b, (*e)->args, (*e)->n_args, c.id);
-	for (uint32_t i = 0; i < (*e)->n_args; i++)
+	/* The options of array_sort are Booleans. */
+	for (uint32_t i = 0; i < (*e)->n_args && (*e)->args[i]->type != EX_BOOL;
+	     i++)
 		(*e)->args[i] = key_of(b, (*e)->args[i], c);
 	if ((*e)->type == (*e)->args[0]->type)
 		*e = sql_collated_value(b, *e);
@@ -863,6 +865,30 @@ map_case(struct sql_bind *b, struct ex_collation c, struct expr **e)
 	return NULL;
 }
 
+/* The provider libc has no case folding, so casefold() is lower() there. */
+static struct err *
+fold_case(struct sql_bind *b, struct ex_collation c, struct expr **e)
+{
+	const enum cl_ctype ctype = sql_ctype(b->env, c.id);
+	const struct cl_collation def =
+	    sql_collation(b->arena, b->env->catalog, c.id);
+	const bool folds =
+	    c.id ? def.icu || def.builtin
+		 : sql_locale(b->env)->provider != CL_PROVIDER_LIBC;
+
+	TRY(sql_collation_determined(b, c, "casefold() function"));
+	if (folds && ctype != CL_CTYPE_ASCII)
+		(*e)->u.func =
+		    ex_func(ctype == CL_CTYPE_ICU ? EX_FN_FULL_CASEFOLD
+						  : EX_FN_SIMPLE_CASEFOLD);
+	else if (ctype == CL_CTYPE_ICU)
+		*e = with_number(
+		    b, EX_FN_COLLATED_LOWER, EX_TEXT, (*e)->args[0], c.id);
+	else if (ctype == CL_CTYPE_UTF8)
+		(*e)->u.func = ex_utf8_variant((*e)->u.func);
+	return NULL;
+}
+
 static struct expr *
 collation_for(struct sql_bind *b, struct ex_collation c)
 {
@@ -881,7 +907,8 @@ follows_order(const char *op)
 	    "<, <=, >, >=, bttextcmp, btnamecmp, bpcharcmp, btarraycmp, "
 	    "text_larger, text_smaller, bpchar_larger, bpchar_smaller, "
 	    "array_larger, array_smaller, citext_cmp, citext_larger, "
-	    "citext_smaller, btrecordcmp, width_bucket");
+	    "citext_smaller, btrecordcmp, width_bucket, array_sort, "
+	    "record_larger, record_smaller");
 }
 
 static const char *
@@ -924,6 +951,8 @@ apply_ctype(
 	enum cl_ctype ctype = sql_ctype(b->env, c.id);
 	struct expr *call = *e;
 
+	if (strcmp(op, "casefold") == 0 && !call->u.func->stored)
+		return fold_case(b, c, e);
 	if (ctype == CL_CTYPE_UTF8) {
 		if (ex_utf8_variant(call->u.func) != call->u.func)
 			TRY(sql_collation_determined(b, c, purpose_of(b, op)));
@@ -961,7 +990,8 @@ apply_to_strings(struct sql_bind *b, struct ex_collation c, struct expr **e)
 	if (!ex_collation_is_deterministic(c.id) &&
 	    sql_name_listed(op, "bttextcmp, btnamecmp, bpcharcmp, btarraycmp"))
 		return compare_by_keys(b, call);
-	if (!c.rival && !ex_collation_is_deterministic(c.id))
+	if (!c.rival && !ex_collation_is_deterministic(c.id) &&
+	    strcmp(op, "array_sort") != 0)
 		TRY(sql_equality_call(b, op, call));
 	else if (follows_order(op))
 		return order_by_keys(b, c, e);

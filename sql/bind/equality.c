@@ -2,11 +2,13 @@
 
 #include "cluster/catalog_kind.h"
 #include "expr/record/record.h"
+#include "expr/text/collated_search.h"
 #include "expr/text/collation.h"
 #include "expr/text/equality.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/version.h"
 
 static struct err *
 unsupported(struct sql_bind *b, const char *what)
@@ -125,6 +127,33 @@ static const struct {
     {"array_remove, array_replace", "array_remove and array_replace"},
 };
 
+/* Since version 18, these compare substrings by the collation. */
+static const struct {
+	const char *operations;
+	uint32_t func;
+} searches[] = {
+    {"~~, like", EX_FN_COLLATED_LIKE},
+    {"!~~, notlike", EX_FN_COLLATED_NOT_LIKE},
+    {"strpos, position", EX_FN_COLLATED_POSITION},
+    {"replace", EX_FN_COLLATED_REPLACE},
+    {"split_part", EX_FN_COLLATED_SPLIT_PART},
+};
+
+static struct err *
+search_by_collation(struct sql_bind *b, uint32_t func, struct expr *call)
+{
+	struct expr **args = NEW_N(b->arena, struct expr *, call->n_args + 1);
+	struct ex_collation c;
+
+	TRY(sql_common_collation(b, call->args, call->n_args, &c));
+	memcpy(args, call->args, call->n_args * sizeof *args);
+	args[call->n_args++] =
+	    ex_const(b->arena, val_str(EX_TEXT, locale_of(b, c.id)));
+	call->args = args;
+	call->u.func = ex_func(func);
+	return NULL;
+}
+
 static struct err *
 compare_records(struct sql_bind *b, struct expr *call)
 {
@@ -141,6 +170,11 @@ sql_equality_call(struct sql_bind *b, const char *op, struct expr *call)
 	bool compares = sql_name_listed(op, "=, <>, <, <=, >, >=");
 	uint32_t type;
 
+	for (size_t i = 0; i < sizeof searches / sizeof *searches; i++)
+		if (sql_name_listed(op, searches[i].operations) &&
+		    !call->u.func->stored && args[0]->type == EX_TEXT &&
+		    sql_rules_version(b->env) >= 18)
+			return search_by_collation(b, searches[i].func, call);
 	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
 		if (sql_name_listed(op, refused[i].operations))
 			return unsupported(b, refused[i].description);

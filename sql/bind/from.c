@@ -27,6 +27,7 @@ column_of(struct sql_bind *b, const struct cl_column *c)
 	    .id = c->id,
 	    /* What nobody wrote compares with anything, too. */
 	    .mixed = c->flags & CL_COL_MIXED || c->type == EX_UNKNOWN,
+	    .virtual = c->is_virtual ? c : NULL,
 	};
 }
 
@@ -302,6 +303,7 @@ bind_table(struct sql_bind *b, const struct sql_from *f, struct sql_rel **out)
 	TRY(sql_find_table(b->arena, b->env, name, &t));
 	*out = sql_rel_table(b, t, f->alias.name);
 	(*out)->need = sql_bind_need(b, CL_TABLE, t->id, CL_SELECT);
+	(*out)->in_from = true;
 	sql_note_read_table(b, *out);
 	return NULL;
 }

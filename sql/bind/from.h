@@ -65,6 +65,7 @@ struct sql_rel_col {
 	uint32_t id;  /* column id in tables, else the column's index */
 	uint32_t pos; /* 1 + position in the base row; 0 = not asked for */
 	bool mixed;   /* open table: values of several types, read as text */
+	const struct cl_column *virtual; /* virtual_column.h; or NULL */
 };
 
 /* One function of a FROM item. */
@@ -98,6 +99,7 @@ struct sql_rel {
 	uint32_t n_later;
 	/* It stands for a row without system columns, such as EXCLUDED. */
 	bool unstored;
+	bool in_from;    /* a table that FROM names */
 	uint32_t n_used; /* columns asked for, in order of asking */
 	uint32_t *used;  /* their indexes in cols */
 	uint32_t used_cap;
@@ -154,6 +156,9 @@ struct sql_item_col {
 	struct expr *merged;
 };
 
+/* OLD and NEW of RETURNING (modify/row_sides.h). */
+enum sql_row_side { SQL_SIDE_NONE, SQL_SIDE_OLD, SQL_SIDE_NEW };
+
 /* A relation or a join, as names see it. */
 struct sql_item {
 	const char *name; /* NULL: a join without an alias */
@@ -166,6 +171,8 @@ struct sql_item {
 	bool nullable; /* an outer join may find no row here */
 	bool of_rule;  /* OLD or NEW (rule_rows.h) */
 	bool no_lateral; /* a LATERAL reference to it is an error */
+	bool implied;    /* a side that the statement has not named */
+	enum sql_row_side side;
 };
 
 struct sql_items {

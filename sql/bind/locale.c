@@ -45,7 +45,9 @@ sql_ctype(const struct sql_env *env, uint32_t collation)
 		return CL_CTYPE_ASCII;
 	o = cl_find(env->catalog, CL_COLLATION, cl_collation_id(collation));
 	return collation == EX_COLLATION_PG_C_UTF8 ||
-		       (o && o->u.collation.builtin)
+		       (o && o->u.collation.builtin &&
+			   !str_eq(
+			       o->u.collation.locale, EX_LOCALE_UNICODE_FAST))
 		   ? CL_CTYPE_UTF8
 		   : CL_CTYPE_ICU;
 }

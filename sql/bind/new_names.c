@@ -28,7 +28,7 @@ awaits_raise(const struct cl_catalog *c)
 static bool
 version_lacks(const struct sql_env *env, const struct ex_new_name *x)
 {
-	return x->postgres > (env->postgres_17 ? 17u : 15u) &&
+	return x->postgres > 15 && x->postgres > env->postgres &&
 	       !awaits_raise(env->catalog);
 }
 

@@ -4,12 +4,14 @@
 #include "sql/bind/column_use.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/locale.h"
+#include "sql/bind/modify/row_sides.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/routine.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/bind/system_column.h"
 #include "sql/bind/trace.h"
+#include "sql/bind/virtual_column.h"
 #include "sql/partition/tree.h"
 #include "sql/rewrite/value_types.h"
 #include "sql/routine/resolve.h"
@@ -52,9 +54,14 @@ struct expr *
 sql_rel_expr(struct sql_bind *b, struct sql_query *q, struct sql_rel *r,
     uint32_t col, int position)
 {
-	struct expr *e = ex_column(b->arena, rel_use(b, q, r, col),
-	    r->cols[col].type, r->cols[col].typmod);
+	const bool is_virtual = r->table && r->cols[col].virtual;
+	struct expr *e = is_virtual
+			     ? sql_virtual_column_expr(b, q, r, col)
+			     : ex_column(b->arena, rel_use(b, q, r, col),
+				   r->cols[col].type, r->cols[col].typmod);
 
+	if (is_virtual)
+		sql_note_rel_column(b->env, r, col);
 	/* A view's columns have ids from 1, and a query's from 0. */
 	sql_need_column(r->need, r->cols[col].id + !r->table, CL_SELECT);
 	if (r->kind == SQL_REL_VIRTUAL && r->virtual->secret &&
@@ -235,7 +242,8 @@ find_column(struct sql_ectx *c, const char *name, int position, struct found *f,
 static bool
 item_is(const struct sql_item *it, const char *schema, const char *name)
 {
-	if (!it->name || it->renamed || strcmp(it->name, name) != 0)
+	if (!it->name || it->renamed || strcmp(it->name, name) != 0 ||
+	    (it->side && schema))
 		return false;
 	return !schema || (it->rel && it->rel->schema &&
 			      strcmp(it->rel->schema, schema) == 0);
@@ -304,11 +312,14 @@ no_columns(struct sql_ectx *c, int position)
 	    position);
 }
 
-/* Makes e, which is over the base row of scope s, readable at c. */
+/* Makes e, which is over the base row of f's scope, readable at c. */
 static struct err *
-bring_in(struct sql_ectx *c, const struct sql_scope *s, struct expr *e,
+bring_in(struct sql_ectx *c, const struct found *f, struct expr *e,
     struct expr **out)
 {
+	const struct sql_scope *s = f->scope;
+
+	TRY(sql_mark_row_side(c->b, f->item, &e));
 	if (s == c->scope && c->no_columns)
 		return no_columns(c, e->position);
 	*out = s == c->scope ? e : sql_capture(c->b, s->exit, e);
@@ -321,8 +332,8 @@ found_column(
 {
 	sql_trace_column(c->b, position, f->scope->query, f->item, f->col);
 	sql_note_named_column(c->b->env, f->col);
-	return bring_in(c, f->scope,
-	    sql_item_expr(c->b, f->scope->query, f->col, position), out);
+	return bring_in(
+	    c, f, sql_item_expr(c->b, f->scope->query, f->col, position), out);
 }
 
 /* What an open table says of a column it never saw: a NULL that takes its type
@@ -416,7 +427,7 @@ whole_row(
 	if (!n && it->rel)
 		sql_need_column(it->rel->need, 0, CL_SELECT);
 	if (is_scalar_function(it->rel))
-		return bring_in(c, f->scope, fields[0], out);
+		return bring_in(c, f, fields[0], out);
 	TRY(sql_make_record(b, type, fields, names, n, position, &row));
 	/* Another text that gets this value has its own names for the fields.
 	 */
@@ -429,7 +440,7 @@ whole_row(
 		row->shape = args[1]->shape;
 		row->position = position;
 	}
-	return bring_in(c, f->scope, row, out);
+	return bring_in(c, f, row, out);
 }
 
 static struct err *
@@ -443,7 +454,7 @@ system_column(struct sql_ectx *c, const struct found *f, const char *name,
 	if (id) {
 		TRY(sql_system_expr(
 		    b, f->scope->query, f->item->rel, id, position, &e));
-		return bring_in(c, f->scope, e, out);
+		return bring_in(c, f, e, out);
 	}
 	/* The others are computed, and NULL where an outer join found no row.
 	 */
@@ -458,7 +469,7 @@ system_column(struct sql_ectx *c, const struct found *f, const char *name,
 		e = ex_op(b->arena, EX_CASE, e->type, args, 2);
 		e->position = position;
 	}
-	return bring_in(c, f->scope, e, out);
+	return bring_in(c, f, e, out);
 }
 
 /* Finds the item that has a system column of this name. */
@@ -636,6 +647,8 @@ variable(struct sql_ectx *c, const struct sql_expr *e, struct expr **out)
 	if (f.col || n > 2)
 		return sql_bind_variable(c->b, e, f.col != NULL, out);
 	TRY(search_item(c, NULL, parts[0], e->position, &f));
+	if (f.item && sql_row_side_yields(c->b, f.item))
+		f.item = NULL;
 	if (f.item && n == 2)
 		TRY(find_in_item(
 		    c->b->arena, f.item, parts[1], e->position, &f));

@@ -178,15 +178,24 @@ sql_stored_need_level(
 
 /* The note has the form of a label of the type integer, which has no labels. So
  * nothing depends on it, and a restore copies it unchanged. */
-bool
-sql_sees_catalogs_17(const struct sql_env *env)
+static uint32_t
+noted_version(struct sql_stored_names *s, struct str label, struct str of_17,
+    uint32_t now)
 {
-	if (!env->stored)
-		return env->postgres_17;
-	return label_rank_ev(env->stored, EX_INT4, STR("postgres_version"),
-		   env->stored->recording && env->postgres_17 ? STR("17")
-							      : STR(""))
-		   .len > 0;
+	struct str noted = label_rank_ev(s, EX_INT4, label,
+	    !s->recording || now < 17 ? STR("")
+	    : now == 17               ? of_17
+				      : STR("18"));
+
+	return !noted.len ? 15 : str_eq(noted, STR("18")) ? 18 : 17;
+}
+
+uint32_t
+sql_catalogs_version(const struct sql_env *env)
+{
+	return env->stored ? noted_version(env->stored, STR("postgres_version"),
+				 STR("17"), env->postgres)
+			   : env->postgres;
 }
 
 #define EXACT_TYPES STR("exact_types")
@@ -218,19 +227,17 @@ sql_has_exact_types(struct arena *a, const struct sql_env *env)
 
 #define RULES_17 STR("rules_17")
 
-bool
-sql_stored_follows_17(struct sql_stored_names *s)
+uint32_t
+sql_stored_version(struct sql_stored_names *s)
 {
-	bool is_new = s->recording && ex_follows_17(s->session->ex);
-
-	return label_rank_ev(s, EX_INT4, RULES_17, is_new ? STR("1") : STR(""))
-		   .len > 0;
+	return noted_version(s, RULES_17, STR("1"),
+	    s->recording ? ex_rules_version(s->session->ex) : 0);
 }
 
-bool
-sql_notes_17(const struct cl_reference *references, uint32_t n)
+uint32_t
+sql_noted_version(const struct cl_reference *references, uint32_t n)
 {
-	return sql_stored_follows_17(
+	return sql_stored_version(
 	    &(struct sql_stored_names){.references = references, .n = n});
 }
 

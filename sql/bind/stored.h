@@ -39,19 +39,19 @@ struct cl_stored_sql sql_recorded(const struct sql_env *env, struct str text);
  * gateway binds stored text again, so it may use only what all of them have. */
 struct err *sql_stored_need_level(
     struct arena *a, const struct sql_env *env, uint32_t level, int position);
-/* Whether the text sees the system catalogs of PostgreSQL 17. Stored text keeps
+/* The version whose system catalogs the text sees. Stored text keeps
  * the version under which it was written. Ask only about a relation whose
  * columns differ, because this takes a note. */
-bool sql_sees_catalogs_17(const struct sql_env *env);
+uint32_t sql_catalogs_version(const struct sql_env *env);
 /* Whether the text follows the rules of CL_FEATURE_EXACT_TYPES. Rows,
  * partitions and keys rely on older definitions and routines keeping their
  * meaning. Ask only where the rules differ, because this takes a note. */
 bool sql_has_exact_types(struct arena *a, const struct sql_env *env);
 /* Whether a definition has that note. */
 bool sql_notes_exact_types(const struct cl_stored_sql *sql);
-/* For sql_follows_17 (version.h), and whether references have its note. */
-bool sql_stored_follows_17(struct sql_stored_names *s);
-bool sql_notes_17(const struct cl_reference *references, uint32_t n);
+/* For sql_rules_version (version.h), and the version that references note. */
+uint32_t sql_stored_version(struct sql_stored_names *s);
+uint32_t sql_noted_version(const struct cl_reference *references, uint32_t n);
 /* Keeps a decision of the binder under this label. A recording text gets `now`,
  * and a note if that is not `usual`. Later it gets the same answer again. */
 bool sql_stored_choice(

@@ -313,15 +313,46 @@ checks_of(const struct cl_object *o, uint32_t *n)
 	return o->kind == CL_TABLE ? o->u.table.checks : o->u.type.checks;
 }
 
+static uint32_t
+constraint_oid(uint32_t owner, uint32_t number)
+{
+	return oid_in(
+	    number < PARTS_MAX ? &parts : &further_checks, owner, number);
+}
+
+static uint32_t
+check_number(const struct cl_check *checks, uint32_t i)
+{
+	if (checks[i].number)
+		return checks[i].number;
+	return i < PARTS_MAX - 1 ? PARTS_MAX - 1 - i : i + 1;
+}
+
 uint32_t
 sql_check_oid(const struct cl_object *owner, uint32_t i)
 {
-	uint32_t n, number = checks_of(owner, &n)[i].number;
+	uint32_t n;
 
-	if (!number)
-		number = i < PARTS_MAX - 1 ? PARTS_MAX - 1 - i : i + 1;
-	return oid_in(number < PARTS_MAX ? &parts : &further_checks,
-	    cl_object_oid(owner), number);
+	return constraint_oid(
+	    cl_object_oid(owner), check_number(checks_of(owner, &n), i));
+}
+
+/* A NOT NULL has the number of its column's default, which is in another
+ * catalog. If a check has that number, it takes one from the very end. */
+uint32_t
+sql_not_null_oid(const struct cl_table *t, const struct cl_column *column,
+    const struct cl_check *check)
+{
+	uint32_t number = (DEFAULTS_END - column->id) % PARTS_MAX;
+
+	for (uint32_t i = 0; i < t->n_checks; i++)
+		if (check == &t->checks[i])
+			return constraint_oid(
+			    cl_table_oid(t), check_number(t->checks, i));
+	for (uint32_t i = 0; i < t->n_checks; i++)
+		if (check_number(t->checks, i) == number)
+			number = further_checks.per_owner - column->id;
+	return constraint_oid(cl_table_oid(t), number);
 }
 
 const struct cl_check *

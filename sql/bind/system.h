@@ -109,6 +109,9 @@ bool sql_part_each(
 uint32_t sql_key_oid(uint32_t index);
 /* The inverse of sql_key_oid; 0 if there is no such table or index. */
 uint32_t sql_key_index(const struct cl_catalog *c, uint32_t oid);
+/* The OID of a column's NOT NULL, for which `check` may stand. */
+uint32_t sql_not_null_oid(const struct cl_table *t,
+    const struct cl_column *column, const struct cl_check *check);
 /* The OID of the rule of a view or materialized view. */
 uint32_t sql_rule_oid(uint32_t view);
 /* A key constraint or rule is part 0 of its table, index or view. Returns the

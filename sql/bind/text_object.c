@@ -32,7 +32,9 @@ built_in(const struct sql_env *env, enum cl_kind kind, struct str name)
 		return ex_ts_builtin(reg_type(kind), name);
 	if (!ex_collation_find(name, &number) ||
 	    (ex_collation_is_recent(number) &&
-		!cl_has_level(env->catalog, CL_FEATURE_LOCALES)))
+		!cl_has_level(env->catalog, ex_collation_version(number) == 18
+						? CL_FEATURE_POSTGRES_18
+						: CL_FEATURE_LOCALES)))
 		return 0;
 	return ex_collation_oid(number);
 }
@@ -270,12 +272,14 @@ sql_collation(struct arena *a, const struct cl_catalog *c, uint32_t number)
 	if (o)
 		return o->u.collation;
 	out.icu |= number == EX_COLLATION_UNICODE;
-	out.builtin = number == EX_COLLATION_PG_C_UTF8;
+	out.builtin = ex_collation_is_recent(number) && !out.icu;
 	if (out.icu)
 		out.locale =
 		    suffix ? str_of(name, (size_t)(suffix - name)) : STR("und");
 	else if (out.builtin)
-		out.locale = out.ctype = STR("C.UTF-8");
+		out.locale = out.ctype = number == EX_COLLATION_PG_C_UTF8
+					     ? STR("C.UTF-8")
+					     : EX_LOCALE_UNICODE_FAST;
 	else if (number)
 		out.locale = out.ctype =
 		    str_eq(out.name, STR("ucs_basic")) ? STR("C") : out.name;
@@ -313,7 +317,7 @@ sql_collation_case(const struct cl_collation *c)
 {
 	struct str locale = c->icu ? c->locale : cl_locale_language(c->ctype);
 
-	return locale.len ? locale : STR("und");
+	return locale.len && !c->builtin ? locale : STR("und");
 }
 
 struct str

@@ -1,5 +1,6 @@
 #include "sql/bind/version.h"
 
+#include "cluster/options.h"
 #include "expr/corrected.h"
 #include "sql/access/need.h"
 #include "sql/bind/stored.h"
@@ -7,19 +8,32 @@
 #include "sql/routine/aggregate.h"
 #include "sql/routine/call.h"
 
-bool
-sql_routine_follows_17(const struct cl_routine *r)
+/* The option of a routine: 1 for version 17, and the number of a later one. */
+#define RULES_OPTION "rules_17"
+
+uint32_t
+sql_routine_version(const struct cl_routine *r)
 {
-	return sql_aggregate_number(r, SQL_ROUTINE_17);
+	const uint32_t n = sql_aggregate_number(r, RULES_OPTION);
+
+	return !n ? 15 : n == 1 ? 17 : n;
 }
 
-bool
-sql_follows_17(const struct sql_env *env)
+void
+sql_routine_set_version(struct arena *a, struct cl_routine *r, uint32_t version)
+{
+	if (version >= 17)
+		r->options = cl_options_set(a, r->options, STR(RULES_OPTION),
+		    version == 17 ? STR("1") : STR("18"));
+}
+
+uint32_t
+sql_rules_version(const struct sql_env *env)
 {
 	if (env->body)
-		return sql_routine_follows_17(env->body->callable->routine);
-	return env->stored ? sql_stored_follows_17(env->stored)
-			   : ex_follows_17(env->ex);
+		return sql_routine_version(env->body->callable->routine);
+	return env->stored ? sql_stored_version(env->stored)
+			   : ex_rules_version(env->ex);
 }
 
 /* The names under which SQL can reach the functions of ex_form_17. */
@@ -69,11 +83,12 @@ find_uses(const struct cl_catalog *c, uint32_t table, enum family family,
 	const struct cl_index *x;
 
 	if (key && mentions(key->text, family))
-		used[sql_notes_17(key->references, key->n_references)] = true;
+		used[sql_noted_version(key->references, key->n_references) >=
+		     17] = true;
 	for (size_t at = 0; (x = cl_index_each(c, table, &at));)
 		if (index_mentions(x, family))
-			used[sql_notes_17(x->references, x->n_references)] =
-			    true;
+			used[sql_noted_version(
+				 x->references, x->n_references) >= 17] = true;
 }
 
 /* A statement takes the other version if only that one can match the indexes
@@ -81,7 +96,7 @@ find_uses(const struct cl_catalog *c, uint32_t table, enum family family,
 static bool
 chooses_17(const struct sql_bind *b, enum family family)
 {
-	bool wanted = sql_follows_17(b->env), used[2] = {false, false};
+	bool wanted = sql_rules_version(b->env) >= 17, used[2] = {false, false};
 
 	if (b->env->stored || b->env->body)
 		return wanted;
@@ -89,6 +104,60 @@ chooses_17(const struct sql_bind *b, enum family family)
 		if (n->kind == CL_TABLE && !n->system)
 			find_uses(b->env->catalog, n->id, family, used);
 	return used[0] != used[1] ? used[1] : wanted;
+}
+
+/* ---- casts of a JSON null ---- */
+
+static bool
+is_json_cast(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return e->node == EX_CALL && e->n_args == 1 &&
+	       ex_form_18(e->u.func) != e->u.func;
+}
+
+static bool
+encodes_json_cast(struct arena *a, struct str encoded)
+{
+	struct expr *e;
+
+	return encoded.len && !ex_decode(a, encoded, &e) &&
+	       sql_expr_any(e, is_json_cast, NULL);
+}
+
+/* Whether an index of the statement's tables has the cast of older versions. */
+static bool
+indexes_older_cast(const struct sql_bind *b)
+{
+	const struct cl_index *x;
+	bool found = false;
+
+	for (const struct sql_need *n = b->needs; n; n = n->next)
+		for (size_t at = 0;
+		     n->kind == CL_TABLE && !n->system &&
+		     (x = cl_index_each(b->env->catalog, n->id, &at));) {
+			found |= encodes_json_cast(b->arena, x->where);
+			for (uint32_t i = 0; i < x->n_columns; i++)
+				found |= encodes_json_cast(
+				    b->arena, x->columns[i].expr);
+		}
+	return found;
+}
+
+/* A text of an older version takes no note, so that it is stored as before. */
+static void
+choose_json_cast(const struct sql_bind *b, struct expr *bound)
+{
+	const struct sql_stored_names *stored = b->env->stored;
+
+	if (bound->node == EX_TYPMOD)
+		bound = bound->args[0];
+	if (!is_json_cast(bound, NULL) ||
+	    (stored && stored->recording && b->env->postgres < 18) ||
+	    sql_rules_version(b->env) < 18)
+		return;
+	if (stored || b->env->body || !indexes_older_cast(b))
+		bound->u.func = ex_form_18(bound->u.func);
 }
 
 void
@@ -105,4 +174,5 @@ sql_choose_version(
 	if (family != NO_FAMILY && chooses_17(b, family) &&
 	    bound->node == EX_CALL)
 		bound->u.func = ex_form_17(bound->u.func);
+	choose_json_cast(b, bound);
 }

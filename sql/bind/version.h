@@ -1,4 +1,4 @@
-/* Which version's rules a text follows, where PostgreSQL 15 and 17 give it
+/* Which version's rules a text follows, where versions of PostgreSQL give it
  * different results.
  *
  * A statement follows the version that its session sees. Routines and other
@@ -9,12 +9,12 @@
 
 #include "sql/bind/bind_int.h"
 
-/* In the options of a routine that follows version 17. */
-#define SQL_ROUTINE_17 "rules_17"
-
-bool sql_routine_follows_17(const struct cl_routine *r);
+uint32_t sql_routine_version(const struct cl_routine *r);
+/* For a routine that has no version yet. */
+void sql_routine_set_version(
+    struct arena *a, struct cl_routine *r, uint32_t version);
 /* Ask only where the rules differ, because this takes a note. */
-bool sql_follows_17(const struct sql_env *env);
+uint32_t sql_rules_version(const struct sql_env *env);
 /* If the operator or call `written` has a form for each version, makes its
  * bound node call the right one. */
 void sql_choose_version(

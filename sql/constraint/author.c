@@ -57,8 +57,12 @@ sql_trigger_author(const struct sql_env *env, const struct cl_trigger *g)
 uint32_t
 sql_deferring_role(const struct sql_env *env, const struct cl_trigger *g)
 {
-	return has_authors(env) ? role_for(env, trigger_owner(env->catalog, g))
-				: 0;
+	if (has_authors(env))
+		return role_for(env, trigger_owner(env->catalog, g));
+	return env->postgres >= 18 && env->ex && env->ex->routines &&
+		       env->ex->routines->definers
+		   ? env->ex->routines->definers->role_for(env->ex->arg, 0)
+		   : 0;
 }
 
 uint32_t
@@ -162,18 +166,24 @@ sql_author_env(struct arena *a, const struct sql_env *env, uint32_t author)
 	return own;
 }
 
+static const struct ex_authors *
+switches_of(const struct ex_env *env)
+{
+	return env->routines->authors ? env->routines->authors
+				      : env->routines->definers;
+}
+
 struct ex_role_switch *
 sql_author_enter(struct arena *a, const struct ex_env *env, uint32_t author)
 {
-	return author ? env->routines->authors->enter(env->arg, a, author)
-		      : NULL;
+	return author ? switches_of(env)->enter(env->arg, a, author) : NULL;
 }
 
 void
 sql_author_leave(const struct ex_env *env, struct ex_role_switch *entered)
 {
 	if (entered)
-		env->routines->authors->leave(env->arg, entered);
+		switches_of(env)->leave(env->arg, entered);
 }
 
 /* The arguments of the call are the columns that `body` reads. */

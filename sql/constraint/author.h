@@ -17,7 +17,7 @@ uint32_t sql_generated_author(const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column);
 
 /* The role that would run the trigger now, and so must run a deferred call.
- * Returns 0 outside a subscription. */
+ * Outside a subscription, it returns 0 before version 18. */
 uint32_t sql_deferring_role(
     const struct sql_env *env, const struct cl_trigger *g);
 

@@ -150,6 +150,9 @@ sql_trigger_resume(struct arena *a, const struct sql_env *env,
 
 	if (!trigger || !table)
 		return NULL;
+	if (role && !cl_find(env->catalog, CL_ROLE, role))
+		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
+		    "role %u was concurrently dropped", role);
 	data =
 	    sql_trigger_data_of(env->catalog, &table->u.table, cur_le32(&in));
 	data.trigger = &trigger->u.trigger;

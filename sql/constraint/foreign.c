@@ -16,6 +16,7 @@
 #include "sql/access/usage.h"
 #include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_loose.h"
+#include "sql/constraint/foreign_period.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/constraint/lock_order.h"
 #include "sql/constraint/position.h"
@@ -57,6 +58,23 @@ pair_of(const uint32_t *ids, uint32_t n, uint32_t id)
 	while (i < n && ids[i] != id)
 		i++;
 	return i;
+}
+
+static bool
+period_pairs(struct arena *a, struct sql_foreign *k)
+{
+	const struct cl_index *x = k->key->index;
+	const uint32_t n = k->f->n_columns;
+	uint32_t *pair = NEW_N(a, uint32_t, n);
+
+	k->pair = pair;
+	if (!x || !x->temporal || x->n_columns != n)
+		return false;
+	for (uint32_t i = 0; i < n; i++)
+		if ((pair[i] = pair_of(k->f->refs, n, x->columns[i].column)) ==
+		    n)
+			return false;
+	return pair[n - 1] == n - 1;
 }
 
 static bool
@@ -123,7 +141,7 @@ index_fits(const struct sql_foreign *k, const struct cl_index *x, uint32_t *ids)
 			     : 0;
 	}
 	return sql_foreign_fits(
-	    k->f->columns, k->f->n_columns, ids, x->n_columns);
+	    k->f->columns, sql_foreign_n_equal(k->f), ids, x->n_columns);
 }
 
 /* By what children are found: by nothing, where many values of theirs refer to
@@ -131,7 +149,7 @@ index_fits(const struct sql_foreign *k, const struct cl_index *x, uint32_t *ids)
 static void
 choose_order(struct arena *a, const struct cl_catalog *c, struct sql_foreign *k)
 {
-	uint32_t n = k->f->n_columns, ids[CL_INDEX_COLUMNS_MAX];
+	uint32_t n = sql_foreign_n_equal(k->f), ids[CL_INDEX_COLUMNS_MAX];
 	const uint32_t *by = NULL;
 	const struct cl_index *x;
 	uint32_t *order;
@@ -176,11 +194,15 @@ sql_foreign_open(struct arena *a, const struct ex_env *ex,
 	if (!k->child || !k->parent || !k->key ||
 	    !places(a, k->child, f->columns, f->n_columns, &k->at) ||
 	    !places(a, k->parent, f->refs, f->n_columns, &k->ref_at) ||
-	    !key_pairs(a, k))
+	    !(f->period ? period_pairs : key_pairs)(a, k))
 		return ERR(a, ERRCODE_DATA_CORRUPTED,
 		    "foreign key \"%.*s\" does not match the current "
 		    "definitions of its tables",
 		    STR_FMT(f->name));
+	if (f->period && sql_foreign_is_collated(k))
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a foreign key with PERIOD does not support "
+		    "nondeterministic collations");
 	if (f->by_columns && sql_foreign_is_collated(k)) {
 		struct sql_foreign *matching;
 
@@ -227,6 +249,7 @@ struct sql_children {
 	uint32_t *places;      /* of the columns asked for */
 	struct sql_scan *scan; /* NULL: there can be none */
 	struct arena *scratch; /* of a row that may refer to another key */
+	struct sql_periods *gone, *cover; /* with PERIOD, instead of `wanted` */
 };
 
 /* Where those stand that refer to the key. False: nowhere. */
@@ -235,7 +258,7 @@ make_range(struct arena *a, const struct sql_foreign *k, struct val *vals,
     struct cl_key_range *out)
 {
 	struct val pk[CL_KEY_COLUMNS_MAX];
-	uint32_t n = k->f->n_columns;
+	uint32_t n = sql_foreign_n_equal(k->f);
 	struct buf b;
 
 	for (uint32_t i = 0; i < n; i++)
@@ -315,6 +338,19 @@ sql_children_most(const struct str *keys, uint32_t n)
 	return i;
 }
 
+static struct err *
+choose_periods(
+    struct arena *a, struct sql_children *c, const struct sql_children_req *req)
+{
+	c->gone = sql_periods_new(a, c->k);
+	c->cover = req->cover;
+	for (uint32_t i = 0; i < req->n_keys; i++)
+		TRY(sql_periods_add(c->gone, req->keys[i]));
+	return c->cover ? NULL
+			: sql_periods_read(c->k, c->src, a, req->keys,
+			      req->n_keys, &c->cover);
+}
+
 struct err *
 sql_children_open(const struct sql_foreign *k, struct sql_source *src,
     struct arena *a, const struct sql_children_req *req,
@@ -341,6 +377,8 @@ sql_children_open(const struct sql_foreign *k, struct sql_source *src,
 	 */
 	if (!any || k->child->partitioning.strategy)
 		return NULL;
+	if (k->f->period)
+		TRY(choose_periods(a, c, req));
 	c->wanted = map_new(a);
 	for (uint32_t i = 0; !k->order && i < req->n_keys; i++) {
 		struct str key = req->keys[i];
@@ -372,9 +410,9 @@ static struct err *
 next_of_all(
     struct sql_children *c, struct arena *a, struct sql_row *row, bool *more)
 {
-	struct str key = STR_NONE;
+	for (bool refers = false; !refers;) {
+		struct str key;
 
-	while (!key.len || !map_get(c->wanted, key)) {
 		arena_reset(c->scratch);
 		TRY(c->src->ops->scan_next(c->scan, c->scratch, row, more));
 		sql_count_rows(c->src, &c->what, *more);
@@ -383,6 +421,10 @@ next_of_all(
 		spread(c->scratch, c, row);
 		TRY(sql_foreign_of_child(c->scratch, c->k, row->vals, &key));
 		TRY(sql_foreign_class(c->scratch, c->k, &key));
+		refers = key.len && map_get(c->wanted, key);
+		if (key.len && c->gone)
+			TRY(sql_periods_miss(
+			    c->gone, c->cover, c->scratch, key, &refers));
 	}
 	row->key = arena_str(a, row->key);
 	row->vals = sql_row_copy(a, row->vals, c->k->child->n_columns);
@@ -396,7 +438,7 @@ sql_children_next(
 	*more = false;
 	if (!c->scan)
 		return NULL;
-	if (!c->k->order)
+	if (!c->k->order || c->gone)
 		return next_of_all(c, a, row, more);
 	TRY(c->src->ops->scan_next(c->scan, a, row, more));
 	sql_count_rows(c->src, &c->what, *more);
@@ -481,6 +523,8 @@ get_in_table(const struct sql_foreign *k, struct sql_source *src,
     struct arena *a, struct sql_get_req what, const struct str *keys,
     uint32_t n, bool *found)
 {
+	if (k->f->period)
+		return sql_period_parents(k, src, a, &what, keys, n, found);
 	what.table = k->key;
 	if (what.lock.stays && what.lock.strength &&
 	    k->parent->partitioning.parent && src->locks_rows &&

@@ -17,7 +17,8 @@ struct sql_foreign {
 	const struct cl_table *key; /* whose rows are the keys */
 	/* By pair of columns: their places in both tables. */
 	const uint32_t *at, *ref_at;
-	const uint32_t *pair; /* by column of `key`'s primary key */
+	const uint32_t *pair; /* by column of `key`'s primary key, or with
+				 PERIOD of its index */
 	/* Children are found by an index, by their primary key (NULL), or by
 	 * looking at all (`order` NULL); the pair by column of it. */
 	const struct cl_index *index;
@@ -40,6 +41,13 @@ static inline bool
 sql_foreign_is_open(const struct sql_foreign *k)
 {
 	return k->child->open || k->parent->open;
+}
+
+/* The columns that are compared for equality: all but a PERIOD. */
+static inline uint32_t
+sql_foreign_n_equal(const struct cl_foreign *f)
+{
+	return f->n_columns - f->period;
 }
 
 /* Lives in `a`; `ex` and the catalog must outlive it. */
@@ -94,6 +102,8 @@ struct sql_children_req {
 	uint32_t n_keys; /* 1 at least; sql_children_most at most */
 	bool whole;      /* all columns are wanted, else those of the key */
 	bool fresh;      /* with what the statement itself has written */
+	/* With PERIOD: the parents that remain. NULL: they are to be read. */
+	struct sql_periods *cover;
 };
 #define SQL_CHILDREN_BYTES (64u << 10) /* of the keys of one search */
 /* How many of n keys one search can be about. */

@@ -10,7 +10,8 @@
 static inline struct str
 sql_foreign_locale(const struct sql_foreign *k, uint32_t pair)
 {
-	const struct cl_index *x = k->by_value ? NULL : k->key->index;
+	const struct cl_index *x =
+	    k->by_value || k->f->period ? NULL : k->key->index;
 
 	for (uint32_t i = 0; x && i < k->key->n_pkey; i++)
 		if (k->pair[i] == pair)

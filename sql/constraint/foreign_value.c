@@ -5,12 +5,14 @@
  * The values of an open table each have their own type, and its keys include
  * that type's tag.  So where either table is open, a value refers only to a key
  * with the same tag. */
+#include "expr/exclusion/footprint.h"
 #include "expr/extension/extension.h"
 #include "expr/index_libraries.h"
 #include "expr/table.h"
 #include "expr/text/equality.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_locale.h"
+#include "sql/constraint/foreign_period.h"
 #include "sql/value.h"
 
 /* ---- types ---- */
@@ -139,7 +141,7 @@ key_of(struct arena *a, const struct sql_foreign *k, const struct val *row,
 	struct buf b;
 
 	*out = STR_NONE;
-	for (uint32_t i = 0; i < k->key->n_pkey; i++) {
+	for (uint32_t i = 0; i < k->f->n_columns; i++) {
 		uint32_t p = k->pair[i];
 
 		vals[i] = row[at ? at[p] : p];
@@ -147,6 +149,10 @@ key_of(struct arena *a, const struct sql_foreign *k, const struct val *row,
 		    !carry(k, a, k->parent, k->ref_at[p], &vals[i]))
 			return NULL;
 		TRY(ex_equality_key(a, sql_foreign_locale(k, p), &vals[i]));
+	}
+	if (k->f->period) {
+		sql_period_key(a, k, vals, out);
+		return NULL;
 	}
 	if (sql_foreign_has_locale(k))
 		TRY(ex_index_check_libraries(a, k->key->index));
@@ -196,17 +202,24 @@ struct err *
 sql_foreign_values(struct arena *a, const struct sql_foreign *k, struct str key,
     struct val *vals)
 {
+	struct val ordered[CL_KEY_COLUMNS_MAX];
 	struct cur c = cur_of(key);
+	bool ok = !k->f->period ||
+		  ex_footprint_values(a, k->key->index, key, ordered);
 
-	for (uint32_t i = 0; i < k->key->n_pkey; i++) {
+	for (uint32_t i = 0; ok && i < k->f->n_columns; i++) {
 		uint32_t p = k->pair[i];
 
-		if (!ex_key_get(&c, CL_KEY_ASC, a, parent_type(k, p), &vals[p]))
-			return ERR(a, ERRCODE_DATA_CORRUPTED,
-			    "a key of table \"%.*s\" is malformed",
-			    STR_FMT(k->parent->name));
+		if (k->f->period)
+			vals[p] = ordered[i];
+		else
+			ok = ex_key_get(
+			    &c, CL_KEY_ASC, a, parent_type(k, p), &vals[p]);
 	}
-	return NULL;
+	return ok ? NULL
+		  : ERR(a, ERRCODE_DATA_CORRUPTED,
+			"a key of table \"%.*s\" is malformed",
+			STR_FMT(k->parent->name));
 }
 
 bool

@@ -117,6 +117,7 @@ sql_bind_exclusion(struct arena *a, const struct sql_env *env,
 
 	x->columns = columns;
 	x->exclusion = x->constraint = true;
+	x->temporal = c->temporal;
 	x->covering = false;
 	x->deferrable = c->deferrable;
 	x->initially_deferred = c->deferred;

@@ -16,6 +16,7 @@
 #include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
+#include "sql/bind/virtual_column.h"
 #include "sql/define/bind_opclass.h"
 #include "sql/define/column_expr.h"
 
@@ -478,6 +479,18 @@ index_env(struct arena *a, const struct sql_env *env, const struct cl_table *t)
 	return own;
 }
 
+static struct err *
+refuse_virtual(struct arena *a, const struct cl_table *t,
+    const struct sql_index_elem *el, uint32_t n)
+{
+	for (; n; el++, n--)
+		TRY(el->column
+			? sql_refuse_virtual(a,
+			      cl_table_column(t, str_c(el->column)), "indexes")
+			: sql_refuse_virtual_in(a, t, el->expr, "indexes"));
+	return NULL;
+}
+
 struct err *
 sql_bind_index(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_create_index *ci,
@@ -497,6 +510,9 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 		    CL_INDEX_COLUMNS_MAX);
 	x.b.env->stored->bare = true;
 	TRY(bind_method(&x, ci));
+	TRY(refuse_virtual(a, t, ci->columns, ci->n_columns));
+	TRY(refuse_virtual(a, t, ci->including, ci->n_including));
+	TRY(sql_refuse_virtual_in(a, t, ci->where, "partial indexes"));
 	x.columns = NEW_N(a, struct cl_index_column, ci->n_columns);
 	x.inputs = NEW_N(a, uint32_t, t->n_columns + ci->n_columns + 1);
 	*names = x.names =

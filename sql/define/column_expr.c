@@ -11,6 +11,7 @@
 #include "sql/bind/domain_input.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
+#include "sql/bind/virtual_column.h"
 #include "sql/constraint/author.h"
 
 bool
@@ -91,6 +92,21 @@ is_generated_ev(const struct expr *e, void *arg)
 	return e->node == EX_COLUMN && (*t)->columns[e->u.col].generated;
 }
 
+/* A new expression must not be bound through those of virtual columns, which
+ * may be incomplete or include itself. */
+static const struct cl_table *
+with_stored_columns(struct arena *a, const struct cl_table *t)
+{
+	struct cl_table *copy = arena_dup(a, t, sizeof *t);
+	struct cl_column *columns =
+	    arena_dup(a, t->columns, t->n_columns * sizeof *columns);
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		columns[i].is_virtual = false;
+	copy->columns = columns;
+	return copy;
+}
+
 struct err *
 sql_generated_define(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column,
@@ -99,6 +115,7 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 	struct sql_bind b = {.arena = a, .env = sql_recording_env(a, env)};
 	struct expr *bound;
 
+	t = with_stored_columns(a, t);
 	if (t->open)
 		return sql_unsupported_at(
 		    a, e->position, "generated columns of open tables");
@@ -129,7 +146,8 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 		    "You will need to rewrite or cast the expression.");
 	TRY(assign(&b, column, &bound));
 	*out = sql_recorded(b.env, str_c(sql_deparse(a, e)));
-	return NULL;
+	return column->is_virtual ? sql_virtual_column_check(a, column, out)
+				  : NULL;
 }
 
 /* Binds in b->env, which it replaces by the stored text's own. */
@@ -145,7 +163,7 @@ bind_stored(struct sql_bind *b, const struct cl_table *t,
 }
 
 struct err *
-sql_generated_bind(struct arena *a, const struct sql_env *env,
+sql_generation_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column, struct expr **out)
 {
 	uint32_t author = sql_generated_author(env, t, column);
@@ -161,6 +179,16 @@ sql_generated_bind(struct arena *a, const struct sql_env *env,
 	else
 		*out = sql_authored(a, *out, t->n_columns, author);
 	return e;
+}
+
+struct err *
+sql_generated_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *column, struct expr **out)
+{
+	if (!column->is_virtual)
+		return sql_generation_bind(a, env, t, column, out);
+	*out = ex_const(a, val_null(column->type));
+	return NULL;
 }
 
 bool
@@ -284,6 +312,8 @@ sql_default_convert(struct arena *a, const struct sql_env *env,
 	struct sql_bind b = {.arena = a, .env = env};
 	struct expr *e;
 
+	if (from->is_virtual)
+		TRY(sql_virtual_column_check(a, to, from->generated));
 	if (from->generated)
 		TRY(bind_stored(&b, t, from->generated, &e));
 	else if (from->default_sql.len)

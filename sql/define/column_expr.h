@@ -17,6 +17,11 @@ struct err *sql_generated_define(struct arena *a, const struct sql_env *env,
 struct err *sql_generated_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column,
     struct expr **out);
+/* That is what rows store, and so NULL for a virtual column. This binds the
+ * expression of either kind. */
+struct err *sql_generation_bind(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct cl_column *column,
+    struct expr **out);
 /* Whether an UPDATE computes the column again. `bound` is its expression, and
  * `assigned` marks the columns that SET names, by position. */
 bool sql_is_regenerated(struct arena *a, const struct cl_catalog *c,

@@ -156,17 +156,21 @@ struct sql_node *sql_once_node(struct sql_exec *x);
 void sql_expand_sets(struct sql_exec *x, struct sql_node **child,
     uint32_t *width, struct expr **es, uint32_t n);
 
-/* ---- exec_change.c ---- */
+/* ---- returning.c ---- */
 struct sql_returning {
+	const struct sql_change *change;
 	uint32_t n;
+	uint32_t side_width;    /* of one side's row; 0 without OLD and NEW */
 	struct expr **es;       /* folded */
 	struct sql_store *rows; /* NULL before the first */
 	struct sql_reader *reader;
 };
 void sql_returning_init(
     struct sql_returning *r, struct sql_exec *x, const struct sql_change *ch);
-struct err *sql_keep_returning(struct sql_exec *x, struct sql_returning *r,
-    const struct cl_table *t, struct arena *scratch, struct val *row);
+/* Whether RETURNING has OLD or NEW. */
+bool sql_returns_sides(const struct sql_change *ch);
+
+/* ---- exec_change.c ---- */
 /* A row by table column, as it is stored, as expressions see it. */
 struct err *sql_row_shown(struct arena *a, const struct cl_table *t,
     struct val *stored, struct val **out);

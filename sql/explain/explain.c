@@ -424,6 +424,7 @@ sql_explain_node(
 	/* Round trips depend on the cluster, so COSTS OFF leaves them out. */
 	e->out = (struct sql_explain_output){.text.arena = x->arena,
 	    .options = x->plan,
+	    .exact_rows = x->env->postgres >= 18,
 	    .level_9 = sql_written_for(x->arena, x->env, SQL_RELEASE_9),
 	    .level_8 = sql_written_for(x->arena, x->env, SQL_RELEASE_8),
 	    .shows_remote = x->plan->costs && !e->run->concealed};

@@ -33,8 +33,9 @@ struct sql_explain_output {
 	/* The form of the releases before 0.4.0: rows are totals, and keys are
 	 * strings in JSON. */
 	bool level_9;
-	bool level_8; /* the text has no estimates either */
-	int open;     /* JSON: steps whose objects are not closed yet */
+	bool level_8;    /* the text has no estimates either */
+	bool exact_rows; /* with two decimals, as since version 18 */
+	int open;        /* JSON: steps whose objects are not closed yet */
 };
 
 struct sql_explain_format {
@@ -58,6 +59,16 @@ static inline unsigned long long
 sql_rows_per_loop(uint64_t rows, uint64_t loops)
 {
 	return loops ? (rows + loops / 2) / loops : 0;
+}
+
+static inline void
+sql_put_rows(struct buf *b, const struct sql_explain_output *o, uint64_t rows,
+    uint64_t loops)
+{
+	if (o->exact_rows)
+		buf_printf(b, "%.2f", loops ? (double)rows / (double)loops : 0);
+	else
+		buf_printf(b, "%llu", sql_rows_per_loop(rows, loops));
 }
 
 static inline double

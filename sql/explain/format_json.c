@@ -268,7 +268,8 @@ put_actual(const struct sql_explain_output *o, struct object *j,
 		put_time(j, "Actual Total Time",
 		    sql_ms_per_loop(a->spent.us, a->loops));
 	}
-	put_count(j, "Actual Rows", sql_rows_per_loop(a->rows, a->loops));
+	put_key(j, "Actual Rows");
+	sql_put_rows(j->b, o, a->rows, a->loops);
 	put_count(j, "Actual Loops", a->loops);
 	if (a->removed)
 		put_count(j, "Rows Removed by Filter",

@@ -25,8 +25,9 @@ put_actual(struct sql_explain_output *o, const struct sql_actual *a)
 		buf_printf(b, "time=%.3f..%.3f ",
 		    sql_ms_per_loop(a->first_us, a->loops),
 		    sql_ms_per_loop(a->spent.us, a->loops));
-	buf_printf(b, "rows=%llu loops=%" PRIu64 ")",
-	    sql_rows_per_loop(a->rows, a->loops), a->loops);
+	buf_str(b, STR("rows="));
+	sql_put_rows(b, o, a->rows, a->loops);
+	buf_printf(b, " loops=%" PRIu64 ")", a->loops);
 }
 
 static void

@@ -30,6 +30,7 @@
 #include "sql/ast/json.h"
 #include "sql/ast/xml.h"
 #include "sql/parse/duration.h"
+#include "sql/parse/grammar_18.h"
 #include "sql/parse/grammar_error.h"
 #include "sql/parse/parse.h"
 #include "sql/sql.h"
@@ -262,6 +263,29 @@ misplaced_duration(struct conv *c, const struct err *e)
 	return NULL;
 }
 
+/* Parses a text that the grammar has refused with `refusal` again, without the
+ * syntax of version 18. The error that lies further on is the better one. */
+static struct err *
+parse_as_18(struct conv *c, const char *sql, struct err *refusal,
+    struct sql_stmt **stmts, size_t *n)
+{
+	const enum sql_pg_failure failure = c->in->failure;
+	const char *lifted = sql_grammar_18_lift(c->arena, sql, &c->notes);
+	struct err *e;
+
+	if (!lifted || refusal->position < at(c, (int)c->notes.first))
+		return refusal;
+	e = parse_text(c, lifted, stmts, n);
+	if (!e)
+		return sql_grammar_18_apply(
+		    c->arena, c->in, &c->notes, *stmts, *n, refusal);
+	if (strcmp(e->sqlstate, SYNTAX_ERROR) != 0 ||
+	    e->position > refusal->position)
+		return e;
+	c->in->failure = failure;
+	return refusal;
+}
+
 struct err *
 sql_pg_parse(struct arena *a, struct sql_pg_input *in, struct sql_stmt **stmts,
     size_t *n)
@@ -278,6 +302,9 @@ sql_pg_parse(struct arena *a, struct sql_pg_input *in, struct sql_stmt **stmts,
 		misplaced = misplaced_duration(&c, e);
 		e = misplaced ? misplaced : e;
 	}
+	/* The grammar itself has refused the text if nothing was converted. */
+	if (e && !c.n_done && strcmp(e->sqlstate, SYNTAX_ERROR) == 0)
+		e = parse_as_18(&c, lifted ? lifted : in->sql, e, stmts, n);
 	arena_free(c.scratch);
 	return e;
 }

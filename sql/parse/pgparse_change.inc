@@ -117,6 +117,27 @@ on_conflict(
 	defer_expr(c, x->whereClause, &out->where);
 }
 
+static const char *
+row_name(struct conv *c, enum sql_note_kind kind, int location)
+{
+	const struct sql_note *n = sql_note_take(&c->notes, kind, location);
+
+	return n ? n->name : NULL;
+}
+
+static struct sql_targets
+returning(struct conv *c, const List *list)
+{
+	struct sql_targets t = targets(c, list);
+	const int location =
+	    t.n ? linitial_node(ResTarget, list)->location : -1;
+
+	t.old_name = row_name(c, SQL_NOTE_OLD_NAME, location);
+	t.new_name = row_name(c, SQL_NOTE_NEW_NAME, location);
+	c->newer_syntax |= t.old_name || t.new_name;
+	return t;
+}
+
 static struct sql_insert *
 insert(struct conv *c, const InsertStmt *q)
 {
@@ -128,7 +149,7 @@ insert(struct conv *c, const InsertStmt *q)
 		s->alias = dup(c, q->relation->alias->aliasname);
 	insert_target(c, q->cols, q->override, s);
 	on_conflict(c, q->onConflictClause, &s->conflict);
-	s->returning = targets(c, q->returningList);
+	s->returning = returning(c, q->returningList);
 	defer_select(c, q->selectStmt, &s->source);
 	return s;
 }
@@ -156,7 +177,7 @@ update(struct conv *c, const UpdateStmt *q)
 	s->set = assigns(c, q->targetList);
 	s->from = from_list(c, q->fromClause, &s->n_from);
 	where(c, q->whereClause, &s->where, &s->current_of);
-	s->returning = targets(c, q->returningList);
+	s->returning = returning(c, q->returningList);
 	return s;
 }
 
@@ -171,7 +192,7 @@ static struct sql_delete *delete (struct conv *c, const DeleteStmt *q)
 		s->alias = dup(c, q->relation->alias->aliasname);
 	s->from = from_list(c, q->usingClause, &s->n_from);
 	where(c, q->whereClause, &s->where, &s->current_of);
-	s->returning = targets(c, q->returningList);
+	s->returning = returning(c, q->returningList);
 	return s;
 }
 
@@ -211,7 +232,7 @@ merge(struct conv *c, const MergeStmt *q)
 	    (size_t)list_length(q->mergeWhenClauses));
 	foreach(lc, q->mergeWhenClauses) merge_when(
 	    c, lfirst_node(MergeWhenClause, lc), &s->whens[s->n_whens++]);
-	s->returning = targets(c, q->returningList);
+	s->returning = returning(c, q->returningList);
 	c->newer_syntax |= s->returning.n > 0;
 	for (uint32_t i = 0; i < s->n_whens; i++)
 		c->newer_syntax |= s->whens[i].lacks_source;

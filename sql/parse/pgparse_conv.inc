@@ -29,6 +29,7 @@ struct conv {
 	bool newer_syntax;
 	uint32_t columns_cap; /* of in->columns */
 	struct sql_durations durations;
+	struct sql_notes notes;
 	/* The first thing that went wrong.  Conversion of what surrounds it
 	 * goes on to its end, with holes in the trees, so that no caller needs
 	 * to look; the tree is thrown away. */

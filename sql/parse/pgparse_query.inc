@@ -3,7 +3,7 @@
 static struct sql_targets
 targets(struct conv *c, const List *list)
 {
-	struct sql_targets ts = {NULL, (uint32_t)list_length(list)};
+	struct sql_targets ts = {.n = (uint32_t)list_length(list)};
 	const ListCell *lc;
 	size_t i = 0;
 

@@ -218,6 +218,9 @@ vacuum(struct conv *c, const VacuumStmt *q, struct sql_vacuum *s)
 		struct sql_vacuum_columns *columns = &s->columns[s->tables.n];
 
 		columns->names = strings(c, r->va_cols, &columns->n);
+		columns->only =
+		    r->relation && sql_note_take(&c->notes, SQL_NOTE_ONLY,
+				       r->relation->location);
 		if (r->relation)
 			s->tables.items[s->tables.n++] =
 			    relation(c, r->relation);

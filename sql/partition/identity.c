@@ -46,7 +46,7 @@ sql_part_identity_owner(struct arena *a, const struct sql_env *env,
 			break;
 	}
 	if (!above || sql_written_for(a, env, SQL_RELEASE_10) ||
-	    (!env->postgres_17 && has_insert_trigger(a, env, t)))
+	    (env->postgres < 17 && has_insert_trigger(a, env, t)))
 		return NULL;
 	return above;
 }
@@ -66,8 +66,8 @@ sql_shown_identity(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *c)
 {
 	const struct cl_table *owner =
-	    t && env->postgres_17 ? sql_part_identity_owner(a, env, t, c)
-				  : NULL;
+	    t && env->postgres >= 17 ? sql_part_identity_owner(a, env, t, c)
+				     : NULL;
 
 	if (owner)
 		c = cl_table_column(owner, c->name);

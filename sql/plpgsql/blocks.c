@@ -370,7 +370,7 @@ parse(struct arena *a, const struct pl_function *f, const bool *nameless,
 	struct pl_parser p = {.arena = a,
 	    .function = f,
 	    .program = NEW(a, struct pl_program),
-	    .lexer = {.text = f->follows_17
+	    .lexer = {.text = f->version >= 17
 				  ? sql_escapes_of_17(a, str_c(f->body))
 				  : str_c(f->body)},
 	    .line = 1,

@@ -83,13 +83,14 @@ cursor_variable(struct pl_parser *p, struct pl_stmt *s)
 	    "cursor variable must be a simple variable");
 }
 
-/* Consumes `name :=` if it is next, and sets *at to that argument's place. */
+/* Consumes `name :=` or `name =>`, and sets *at to that argument's place. */
 static struct err *
 argument_name(struct pl_parser *p, const struct pl_var *cursor, uint32_t *at)
 {
 	const char *name;
 
-	if (!sql_pl_at_name(p) || !sql_pl_second_is(p, ":="))
+	if (!sql_pl_at_name(p) ||
+	    !(sql_pl_second_is(p, ":=") || sql_pl_second_is(p, "=>")))
 		return NULL;
 	TRY(sql_pl_name(p, &name));
 	sql_pl_advance(p);

@@ -26,7 +26,7 @@ struct pl_function {
 	uint32_t returns;
 	bool returns_set, read_only;
 	bool procedure;
-	bool follows_17;         /* sql/bind/version.h */
+	uint32_t version;        /* sql/bind/version.h */
 	bool polymorphic_result; /* it has the variable $0 */
 	/* A trigger function returns EX_TRIGGER, and this is the type of NEW.
 	 */

@@ -59,7 +59,7 @@ append_format(struct sql_printer *p, struct sql_phrase *to, const char *format,
 		} else {
 			ASSERT(at[1] == 's' || at[1] == 'i');
 			text = va_arg(ap, const char *);
-			if (at[1] == 'i' && p->session->postgres_17 &&
+			if (at[1] == 'i' && p->session->postgres >= 17 &&
 			    sql_pg_is_newer_name(text))
 				text = arena_printf(p->arena, "\"%s\"", text);
 			else if (at[1] == 'i')

@@ -186,6 +186,14 @@ add_returning(struct changing *g, const struct sql_targets *t)
 	}
 	if (all.n)
 		clause(g, "RETURNING ");
+	if (t->old_name)
+		sql_phrase_add(p, g->out,
+		    t->new_name ? "WITH (OLD AS %i, " : "WITH (OLD AS %i) ",
+		    t->old_name);
+	if (t->new_name)
+		sql_phrase_add(p, g->out,
+		    t->old_name ? "NEW AS %i) " : "WITH (NEW AS %i) ",
+		    t->new_name);
 	/* The bodies of routines keep the layout of earlier releases. */
 	if (!p->ruled)
 		sql_phrase_add(p, g->out, "%l", all.items, all.n);

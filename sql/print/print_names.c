@@ -523,7 +523,7 @@ name_if_target(struct sql_printer *p, const struct sql_traced_column *c)
 	    (c->item->rel->kind != SQL_REL_TABLE && !c->item->rel->row_type))
 		return;
 	name_columns(p, c->query, c->item, p->changed, 0);
-	if (c->item == c->query->items.list[0])
+	if (c->item == c->query->items.list[0] && !c->item->side)
 		x->name = p->target->name;
 }
 

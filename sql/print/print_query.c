@@ -460,7 +460,7 @@ sql_print_query(
 	/* In ORDER BY and DISTINCT ON, a bare name may mean an output. */
 	p->bare = s->order.n || s->distinct_on.n ? NULL : g.q;
 	/* PostgreSQL 17 qualifies no column of a view's only FROM item. */
-	p->lone = w.is_view && p->session->postgres_17 &&
+	p->lone = w.is_view && p->session->postgres >= 17 &&
 			  s->kind == SQL_SELECT_PLAIN && g.q->items.n == 1
 		      ? g.q
 		      : NULL;

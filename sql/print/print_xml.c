@@ -48,7 +48,7 @@ sql_print_xml(
 			p, operand(p, piece, args), SQL_FORM_TEST, 0));
 	for (; piece; piece = piece->next) {
 		if (serializes && !piece->next && !e->args[3]->u.boolean &&
-		    p->session->postgres_17)
+		    p->session->postgres >= 17)
 			sql_phrase_add(p, x, " NO INDENT");
 		sql_phrase_add(
 		    p, x, "%s%p", piece->words, operand(p, piece, args));

@@ -74,8 +74,8 @@ sql_catalog_update(
 	**s.from = (struct sql_from){.kind = SQL_FROM_TABLE,
 	    .alias.name = u->alias,
 	    .u.table.name = u->table};
-	s.targets =
-	    (struct sql_targets){NEW_N(a, struct sql_target, c->n), c->n};
+	s.targets = (struct sql_targets){
+	    .items = NEW_N(a, struct sql_target, c->n), .n = c->n};
 	for (uint32_t i = 0; i < c->n; i++)
 		s.targets.items[i].expr = old_value(a, u, c->columns[i].name);
 	for (uint32_t i = 0; i < u->set.n; i++)

@@ -53,7 +53,7 @@ sql_body_parse(struct arena *a, const struct cl_routine *r,
 
 	if (r->standard_body)
 		text = plain_statements(a, text);
-	else if (sql_routine_follows_17(r))
+	else if (sql_routine_version(r) >= 17)
 		text = sql_escapes_of_17(a, text);
 	return sql_parse(a, text, stmts, n);
 }

@@ -18,7 +18,8 @@ static const struct {
     {"last_value", 1, true}, {"lead", 5, true}, {"max", 1, false},
     {"min", 1, false}, {"nth_value", 1, true}, {"trim_array", 1, false},
     {"unnest", 1, false}, {"any_value", 1, true}, {"array_sample", 1, false},
-    {"array_shuffle", 1, false}};
+    {"array_shuffle", 1, false}, {"array_sort", 1, false},
+    {"array_reverse", 1, false}};
 
 static uint32_t
 of_all(struct expr *const *es, uint32_t n)

@@ -240,10 +240,10 @@ running_inside(const struct ex_routines *self, void *arg)
 	return ((const struct inside *)self)->routine;
 }
 
-static bool
-follows_17_inside(const struct ex_routines *self, void *arg)
+static uint32_t
+version_inside(const struct ex_routines *self, void *arg)
 {
-	return sql_routine_follows_17(running_inside(self, arg));
+	return sql_routine_version(running_inside(self, arg));
 }
 
 /* The function's text keeps the rules of its version (bind/version.h), and its
@@ -257,7 +257,7 @@ env_inside(const struct sql_exec *x, const struct cl_routine *r)
 	if (in->ex.routines)
 		in->routines = *in->ex.routines;
 	in->routines.running = running_inside;
-	in->routines.follows_17 = follows_17_inside;
+	in->routines.version = version_inside;
 	in->ex.routines = &in->routines;
 	in->env.ex = &in->ex;
 	return &in->env;
@@ -283,7 +283,7 @@ inline_function(const struct sql_armed *t)
 		return NULL;
 	fn.name = arena_cstr(x->arena, o->u.routine.name);
 	fn.body = arena_cstr(x->arena, o->u.routine.body.text);
-	fn.follows_17 = sql_routine_follows_17(&o->u.routine);
+	fn.version = sql_routine_version(&o->u.routine);
 	if (sql_pl_parse(x->arena, &fn, &program) || program->block->vars ||
 	    program->block->branches)
 		return NULL;

@@ -58,7 +58,7 @@ change_row(struct instead *in, const struct val *input)
 	    &ctx, in->joining, in->actions, has_target, &action));
 	if (!action)
 		return NULL;
-	e.old = has_target ? row : NULL;
+	e.old = has_target ? sql_row_copy(a, row, in->width) : NULL;
 	if (ch->kind == SQL_STMT_INSERT)
 		TRY(inserted_row(in, &ctx, &e.next));
 	else if (action->bound->kind != SQL_ACTION_DELETE)
@@ -76,7 +76,7 @@ change_row(struct instead *in, const struct val *input)
 	else if (e.next)
 		memcpy(row, e.next, ch->table->n_columns * sizeof *row);
 	sql_place_action(in->joining, action->bound, row);
-	return sql_return_row(x, &in->returning, &ctx);
+	return sql_return_row(x, &in->returning, ctx, &e);
 }
 
 static struct err *

@@ -185,7 +185,7 @@ write_first_catalog(struct st_node *n, struct arena *a)
 {
 	struct cl_bootstrap how = {.slots = n->conf.slots,
 	    .replication = n->conf.replication,
-	    .postgres_17 = n->conf.postgres_version == 17,
+	    .postgres = n->conf.postgres_version,
 	    .min_groups = n->conf.min_groups,
 	    .ordered = strcmp(n->conf.sharding, "range") == 0,
 	    .mock_secret = mock_secret(n),

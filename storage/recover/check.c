@@ -381,8 +381,8 @@ struct foreign_check {
 	uint32_t columns[CL_KEY_COLUMNS_MAX]; /* the child's, in key order */
 };
 
-/* Returns false if the lookup of a parent needs a cast or partition routing,
- * which only gateways have. */
+/* Returns false if the lookup of a parent needs a cast, a PERIOD or partition
+ * routing, which only gateways have. */
 static bool
 match_columns(const struct cl_catalog *c, struct foreign_check *x)
 {
@@ -392,8 +392,9 @@ match_columns(const struct cl_catalog *c, struct foreign_check *x)
 	    cl_catalog_table(c, f->key ? f->key : f->parent);
 
 	x->keys = k;
-	if (!k || k->n_pkey != f->n_columns || k->partitioning.strategy ||
-	    k->series.window_us || child->series.window_us)
+	if (!k || f->period || k->n_pkey != f->n_columns ||
+	    k->partitioning.strategy || k->series.window_us ||
+	    child->series.window_us)
 		return false;
 	for (uint32_t i = 0; i < k->n_pkey; i++) {
 		uint32_t id = k->pkey[i];

@@ -14,9 +14,10 @@ gw_role_rules_17(const struct gw_portal *p)
 	const struct cl_role *self =
 	    cl_catalog_role(p->env.catalog, p->env.role);
 
-	return p->env.postgres_17 ||
+	return p->env.postgres >= 17 ||
 	       (self && self->createrole &&
-		   cl_catalog_cluster(p->env.catalog)->postgres_17);
+		   cl_cluster_postgres(cl_catalog_cluster(p->env.catalog)) >=
+		       17);
 }
 
 struct err *

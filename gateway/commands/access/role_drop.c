@@ -102,6 +102,8 @@ plural_of(enum cl_acl_kind kind)
 		return "functions";
 	case CL_ACL_TYPE:
 		return "types";
+	case CL_ACL_LARGE_OBJECT:
+		return "large objects";
 	case CL_ACL_SCHEMA:
 		return "schemas";
 	default:

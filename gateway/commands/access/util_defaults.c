@@ -3,6 +3,7 @@
 #include "expr/new_names.h"
 #include "gateway/commands/access/role_commands.h"
 #include "gateway/schema/ddl_settings.h"
+#include "gateway/schema/version.h"
 #include "gateway/session/identity.h"
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/access.h"
@@ -116,14 +117,21 @@ set_overridable(
 static struct err *
 set_version(struct gw_portal *p, struct gw_defaults_key key, const char *value)
 {
+	uint32_t version =
+	    value ? gw_version_named(str_c(value))
+		  : cl_cluster_postgres(cl_catalog_cluster(p->env.catalog));
+
 	TRY(check_database_wide(p, key, GW_VERSION_SETTING));
-	if (value && strcmp(value, "15") != 0 && strcmp(value, "17") != 0)
+	if (!version)
 		return err_hint(
 		    ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 			"invalid value for parameter \"%s\": \"%s\"",
 			GW_VERSION_SETTING, value),
-		    "Available values: 15, 17.");
-	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_VERSION_SETTING));
+		    "Available values: 15, 17, 18.");
+	TRY(gw_need(p->stmt.worker, p->arena,
+	    version < 18 ? GW_NEED_VERSION_SETTING : GW_NEED_POSTGRES_18));
+	TRY(gw_check_database_version(
+	    p->arena, p->env.catalog, key.database, version));
 	return gw_ddl_set_default(
 	    &p->stmt, p->arena, key, GW_VERSION_SETTING, value);
 }

@@ -40,7 +40,7 @@ static const struct {
     [SQL_OBJ_TYPE] = {CL_ACL_TYPE, "type"},
     [SQL_OBJ_DOMAIN] = {CL_ACL_TYPE, "domain"},
     [SQL_OBJ_FUNCTION] = {CL_ACL_FUNCTION, "function"},
-    [SQL_OBJ_OTHER] = {.word = "large object"},
+    [SQL_OBJ_OTHER] = {CL_ACL_LARGE_OBJECT, "large object"},
 };
 
 /* ---- roles ---- */
@@ -154,7 +154,7 @@ read_privileges(struct command *c)
 		allowed = GW_LO_PRIVILEGES;
 	if (t->object == SQL_OBJ_TABLE)
 		allowed |= CL_MAINTAIN;
-	c->grant.postgres_17 = c->p->env.postgres_17;
+	c->grant.maintain = c->p->env.postgres >= 17;
 	/* ON TABLE may name sequences. */
 	if (t->object == SQL_OBJ_TABLE && t->target != SQL_GRANT_DEFAULTS)
 		allowed |= CL_USAGE;
@@ -471,13 +471,14 @@ read_owners(struct command *c, struct gw_default_scope *scope)
 	scope->n_owners = list->n ? list->n : 1;
 	for (uint32_t i = 0; i < list->n; i++) {
 		TRY(find_role(c, &list->items[i], false, &ids[i]));
-		if (env->postgres_17 && !cl_role_has_privileges_in(env->catalog,
-					    env->database, env->role, ids[i]))
+		if (env->postgres >= 17 &&
+		    !cl_role_has_privileges_in(
+			env->catalog, env->database, env->role, ids[i]))
 			return ERR(c->a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 			    "permission denied to change default privileges");
 		if (!cl_role_may_become(
 			env->catalog, env->database, env->role, ids[i]) &&
-		    !env->postgres_17)
+		    env->postgres < 17)
 			return ERR(c->a, ERRCODE_INSUFFICIENT_PRIVILEGE,
 			    "must be member of role \"%s\"",
 			    list->items[i].name);
@@ -509,10 +510,11 @@ alter_defaults(struct command *c)
 		    c->p, SQL_OBJ_SCHEMA, &names->items[i], &t));
 		schemas[i] = t.object->id;
 	}
-	if (names->n && scope.kind == CL_ACL_SCHEMA)
+	if (names->n &&
+	    (scope.kind == CL_ACL_SCHEMA || scope.kind == CL_ACL_LARGE_OBJECT))
 		return ERR(c->a, ERRCODE_INVALID_GRANT_OPERATION,
-		    "cannot use IN SCHEMA clause when using GRANT/REVOKE ON "
-		    "SCHEMAS");
+		    "cannot use IN SCHEMA clause when using GRANT/REVOKE ON %s",
+		    scope.kind == CL_ACL_SCHEMA ? "SCHEMAS" : "LARGE OBJECTS");
 	return gw_ddl_grant_defaults(&c->p->stmt, c->a, &c->grant, &scope);
 }
 

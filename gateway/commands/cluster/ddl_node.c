@@ -4,6 +4,7 @@
 
 #include "cluster/publication.h"
 #include "cluster/zones.h"
+#include "gateway/schema/version.h"
 
 static struct err *
 decide_cluster(struct gw_change *ch, void *arg)
@@ -19,8 +20,11 @@ decide_cluster(struct gw_change *ch, void *arg)
 		o.u.cluster.closed = change->joins == GW_CLEAR;
 	if (change->maintenance != GW_KEEP)
 		o.u.cluster.maintenance = change->maintenance == GW_SET;
-	if (change->postgres_17 != GW_KEEP)
-		o.u.cluster.postgres_17 = change->postgres_17 == GW_SET;
+	if (change->postgres) {
+		cl_cluster_set_postgres(&o.u.cluster, change->postgres);
+		TRY(gw_check_cluster_version(
+		    ch->arena, ch->catalog, change->postgres));
+	}
 	if (change->sets_repair_after)
 		o.u.cluster.repair_after_s = change->repair_after_s;
 	if (change->local_index_nodes)

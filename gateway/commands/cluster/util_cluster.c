@@ -65,14 +65,15 @@ read_local_index_nodes(
 }
 
 static struct err *
-read_version(struct arena *a, const struct sql_option *o, enum gw_flag *is_17)
+read_version(struct arena *a, const struct sql_option *o, uint32_t *out)
 {
 	int64_t version;
 
 	TRY(sql_option_int(a, o, &version));
-	if (version != 15 && version != 17)
-		return GW_OPTION_ERR(a, o, "postgres_version must be 15 or 17");
-	*is_17 = version == 17 ? GW_SET : GW_CLEAR;
+	if (!cl_is_postgres_version(version))
+		return GW_OPTION_ERR(
+		    a, o, "postgres_version must be " CL_POSTGRES_VERSIONS);
+	*out = (uint32_t)version;
 	return NULL;
 }
 
@@ -93,7 +94,7 @@ read_option(struct arena *a, const struct sql_option *o,
 	if (strcmp(name, "local_index_nodes") == 0)
 		return read_local_index_nodes(a, o, &change->local_index_nodes);
 	if (strcmp(name, "postgres_version") == 0)
-		return read_version(a, o, &change->postgres_17);
+		return read_version(a, o, &change->postgres);
 	if (strcmp(name, "sharding") == 0)
 		return gw_sharding_read(a, o, &change->sharding);
 	if (strcmp(name, "replication") != 0)

@@ -24,7 +24,7 @@ is_built_in(uint32_t from, uint32_t to)
 
 	for (size_t i = 0; (k = ex_cast_at(i)); i++)
 		if (k->from == from && k->to == to)
-			return true;
+			return !ex_cast_is_recent(k);
 	return (from == EX_JSON && to == EX_JSONB) ||
 	       (from == EX_JSONB && to == EX_JSON) ||
 	       ex_range_multirange(from) == to;

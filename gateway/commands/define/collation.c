@@ -179,7 +179,7 @@ read_icu(struct gw_portal *p, const struct sql_attribute **given,
 
 	c->icu = true;
 	TRY(read_locale(a, given, LOCALE, &c->locale));
-	if (sql_follows_17(&p->env))
+	if (sql_rules_version(&p->env) >= 17)
 		TRY(standardize(p, &c->locale));
 	if (given[RULES])
 		TRY(gw_attribute_text(a, given[RULES], &rules));

@@ -12,6 +12,7 @@
 #include "gateway/commands/define/kinds.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/version.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/check.h"
 #include "sql/bind/system.h"
@@ -62,8 +63,25 @@ read_operations(struct arena *a, const struct sql_option *o, uint32_t *out)
 }
 
 static struct err *
-read_options(struct arena *a, const struct sql_options *options,
-    struct cl_publication *pub)
+read_generated(struct arena *a, const struct sql_env *env,
+    const struct sql_option *o, bool *stored)
+{
+	const char *text;
+
+	TRY(sql_option_text(a, o, &text));
+	*stored = str_ieq(str_c(text), STR("stored"));
+	if (!*stored && !str_ieq(str_c(text), STR("none")))
+		return err_detail(ERR(a, ERRCODE_SYNTAX_ERROR,
+				      "invalid value for publication parameter "
+				      "\"%s\": \"%s\"",
+				      o->name, text),
+		    "Valid values are \"none\" and \"stored\".");
+	return *stored ? gw_need_18(a, env, o->name) : NULL;
+}
+
+static struct err *
+read_options(struct arena *a, const struct sql_env *env,
+    const struct sql_options *options, struct cl_publication *pub)
 {
 	for (uint32_t i = 0; i < options->n; i++) {
 		const struct sql_option *o = &options->items[i];
@@ -73,6 +91,8 @@ read_options(struct arena *a, const struct sql_options *options,
 			TRY(read_operations(a, o, &pub->operations));
 		else if (strcmp(o->name, "publish_via_partition_root") == 0)
 			TRY(sql_option_bool(a, o, &pub->via_root));
+		else if (strcmp(o->name, "publish_generated_columns") == 0)
+			TRY(read_generated(a, env, o, &pub->generated));
 		else
 			return ERR(a, ERRCODE_SYNTAX_ERROR,
 			    "unrecognized publication parameter: \"%s\"",
@@ -407,7 +427,8 @@ put_publication(
 		*o = *old;
 	else
 		o->id = cl_ddl_ids(ch->ddl, 1);
-	TRY(read_options(ch->arena, &c->stmt->options, &o->u.publication));
+	TRY(read_options(
+	    ch->arena, &c->p->env, &c->stmt->options, &o->u.publication));
 	TRY(gw_dependencies_check(ch->arena, ch->catalog, o));
 	(old ? cl_ddl_replace : cl_ddl_create)(ch->ddl, o);
 	return NULL;

@@ -100,7 +100,7 @@ warn_of_origins(struct command *c)
 static void
 warn_of_version(struct gw_portal *p)
 {
-	if (!gw_settings_derived(gw_session_settings(p->session))->postgres_17)
+	if (gw_settings_derived(gw_session_settings(p->session))->postgres < 17)
 		gw_session_warn(p->session, p->arena,
 		    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "PostgreSQL ignores origin = none in a subscription to "

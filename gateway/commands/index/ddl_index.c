@@ -132,9 +132,12 @@ gw_index_choose_name(struct gw_change *ch, const struct cl_table *t,
 	if (x->copy_of)
 		*out = gw_relation_name(
 		    ch, t->schema, x->name, STR_NONE, "ccnew", NULL);
+	else if (!def->name.len && x->temporal == 'p')
+		*out = gw_constraint_name(ch, t, STR_NONE, "pkey");
 	else if (!def->name.len && x->exclusion)
-		*out = gw_constraint_name(
-		    ch, t, gw_columns_name(ch->own, def->parts, n), "excl");
+		*out = gw_constraint_name(ch, t,
+		    gw_columns_name(ch->own, def->parts, n),
+		    x->temporal ? "key" : "excl");
 	else if (!def->name.len)
 		*out = gw_relation_name(ch, t->schema, t->name,
 		    gw_columns_name(ch->own, def->parts, n), "idx", NULL);

@@ -6,6 +6,7 @@
 #include "expr/inverted/gist.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/partition/partition.h"
+#include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/routine/as_owner.h"
 #include "gateway/schema/checks.h"
@@ -233,6 +234,25 @@ check_columns(struct arena *a, const struct cl_table *t,
 	return NULL;
 }
 
+static struct err *
+check_temporal(struct gw_portal *p, const struct cl_table *t,
+    const struct sql_constraint *c)
+{
+	const char *name = c->columns[c->n_columns - 1];
+	struct cl_primary key;
+
+	if (ex_type(cl_table_column(t, str_c(name))->type)->category != 'R')
+		return err_at(ERR(p->arena, ERRCODE_DATATYPE_MISMATCH,
+				  "column \"%s\" in WITHOUT OVERLAPS is not a "
+				  "range or multirange type",
+				  name),
+		    c->position);
+	if (c->temporal == 'p' && (cl_table_primary(p->env.catalog, t, &key) ||
+				      gw_temporal_primary(p->env.catalog, t)))
+		return gw_second_key(p->arena, t);
+	return NULL;
+}
+
 struct err *
 gw_exclusion_add(struct gw_portal *p, uint32_t oid,
     const struct sql_constraint *c, const struct cl_table **out)
@@ -251,6 +271,8 @@ gw_exclusion_add(struct gw_portal *p, uint32_t oid,
 	TRY(check_columns(
 	    p->arena, *out, c->index->columns, c->index->n_columns));
 	TRY(check_columns(p->arena, *out, c->index->including, c->n_including));
+	if (c->temporal)
+		TRY(check_temporal(p, *out, c));
 	TRY(gw_index_bind(p, *out, c->index, &index, &parts));
 	TRY(sql_bind_exclusion(p->arena, &p->env, c, &index));
 	def.parts = parts;

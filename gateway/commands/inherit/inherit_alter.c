@@ -7,6 +7,7 @@
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
@@ -272,7 +273,8 @@ take_command(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	}
 	check = (struct cl_check){.name = old->name,
 	    .validated = !c->not_valid,
-	    .no_inherit = c->no_inherit};
+	    .no_inherit = c->no_inherit,
+	    .unenforced = c->enforcement == SQL_NOT_ENFORCED};
 	TRY(gw_without_position(sql_check_define(
 	    x->a, &x->p->env, x->t, c->expr, &check.condition, &column)));
 	TRY(gw_merge_check(x->p, x->t, old, &check));
@@ -335,6 +337,7 @@ reaches(const struct family *f, const struct member *m, uint32_t i)
 	const struct cl_column *column = cl_table_column(m->was, name);
 	const struct cl_check *check = cl_inheritable_check(m->was, name);
 	uint32_t n = changed_parents(f, m, i);
+	const struct gw_not_null *own = NULL;
 
 	if (!n || f->only)
 		return false;
@@ -344,7 +347,13 @@ reaches(const struct family *f, const struct member *m, uint32_t i)
 	if (f->cmds[i].kind == SQL_ALTER_DROP_CONSTRAINT)
 		return check && check->inherited &&
 		       n == cl_check_parents(f->before, m->was, name);
-	return true;
+	if (f->cmds[i].kind == SQL_ALTER_VALIDATE)
+		return check != NULL;
+	if (f->cmds[i].kind == SQL_ALTER_DROP_NOT_NULL &&
+	    f->p->env.postgres >= 18)
+		own = gw_not_null_on(
+		    gw_not_nulls_of(f->a, f->before, m->was), name);
+	return !own || (!own->local && n == own->n_parents);
 }
 
 /* The children of a table with a new serial column draw from its sequence. */
@@ -391,6 +400,11 @@ add_column(const struct family *f, struct member *m, uint32_t i,
 		return ERR(f->a, ERRCODE_DATATYPE_MISMATCH,
 		    "child table \"%.*s\" has different type for column \"%s\"",
 		    STR_FMT(m->was->name), cmd->name);
+	if (own && own->is_virtual != c->is_virtual)
+		return ERR(f->a, ERRCODE_DATATYPE_MISMATCH,
+		    "column \"%s\" inherits from generated column of different "
+		    "kind",
+		    cmd->name);
 	if (own && own->collation != c->collation)
 		return ERR(f->a, ERRCODE_COLLATION_MISMATCH,
 		    "child table \"%.*s\" has different collation for column "
@@ -452,12 +466,15 @@ add_checks(
 		const struct cl_check *own =
 		    gw_checks_find(run->t->checks, run->t->n_checks, c->name);
 		struct gw_alter_check add = {.table = run->t->id,
-		    .check = {.condition = c->condition, .inherited = true},
+		    .check = {.condition = c->condition,
+			.inherited = true,
+			.not_null = c->not_null,
+			.unenforced = c->unenforced},
 		    .name = c->name,
 		    .not_valid = !c->validated,
 		    .env = &f->p->env};
 
-		if (c->no_inherit)
+		if (c->no_inherit || gw_has_not_null_like(f->a, run->t, c))
 			continue;
 		if (!own) {
 			TRY(gw_ddl_alter_table(&f->p->stmt, f->a, add.table,
@@ -571,7 +588,8 @@ static struct err *
 alter_descendant(
     const struct family *f, struct member *m, const struct gw_alter_run *top)
 {
-	struct gw_alter_run run = {f->p, f->a, .stmt = top->stmt};
+	struct gw_alter_run run = {
+	    f->p, f->a, .stmt = top->stmt, .below = true};
 
 	TRY(gw_partition_refresh(f->p, cl_table_oid(m->was), &run.t));
 	TRY(list_commands(f, m, top->t, &run));

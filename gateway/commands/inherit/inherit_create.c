@@ -3,6 +3,7 @@
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/schema/pending_int.h"
 #include "sql/bind/check.h"
 
@@ -107,6 +108,7 @@ merge_properties(
 	to->compression |= from->compression;
 	to->flags |= from->flags;
 	to->comment = from->comment;
+	to->not_null = from->not_null;
 	to->inherited = from->inherited;
 	return NULL;
 }
@@ -118,6 +120,7 @@ take_default(struct cl_column *to, const struct cl_column *from)
 	to->default_types = from->default_types;
 	to->n_default_types = from->n_default_types;
 	to->generated = from->generated;
+	to->is_virtual = from->is_virtual;
 }
 
 static struct err *
@@ -145,7 +148,7 @@ merge_inherited(struct merging *m, const struct cl_column *from)
 	    "merging multiple inherited definitions of column \"%.*s\"",
 	    STR_FMT(c.name));
 	TRY(merge_properties(m->a, to, &c));
-	if (!to->generated != !c.generated)
+	if (!to->generated != !c.generated || to->is_virtual != c.is_virtual)
 		return ERR(m->a, MISMATCH,
 		    "inherited column \"%.*s\" has a generation conflict",
 		    STR_FMT(c.name));
@@ -209,6 +212,14 @@ merge_own(struct merging *m, uint32_t i, const struct cl_column *own,
 		    "specifies %s",
 		    STR_FMT(own->name),
 		    source == SQL_CON_DEFAULT ? "default" : "identity");
+	if (to->is_virtual != own->is_virtual)
+		return ERR(m->a, BAD_COLUMN,
+		    to->generated
+			? "column \"%.*s\" inherits from generated column of "
+			  "different kind"
+			: "child column \"%.*s\" specifies generation "
+			  "expression",
+		    STR_FMT(own->name));
 	take_default(to, own);
 	m->disputed[i] = false;
 	return NULL;
@@ -277,6 +288,8 @@ gw_check_can_merge(struct arena *a, const struct cl_check *wanted,
 		how = "non-inherited";
 	else if (wanted->no_inherit)
 		how = "inherited";
+	else if (own->unenforced && !wanted->unenforced)
+		how = "NOT ENFORCED";
 	else if (wanted->validated && !own->validated)
 		how = "NOT VALID";
 	return how ? ERR(a, ERRCODE_INVALID_OBJECT_DEFINITION,
@@ -311,12 +324,17 @@ inherit_check(struct gw_portal *p, struct cl_table *t, const struct cl_check *c)
 	if (!old)
 		gw_checks_put(p->arena, &t->checks, &t->n_checks,
 		    &(struct cl_check){c->name, c->condition, .validated = true,
-			.number = c->number, .inherited = true});
+			.number = c->number, .inherited = true,
+			.not_null = c->not_null, .unenforced = c->unenforced});
 	else if (!gw_same_condition(p->arena, &p->env, t, old, c))
 		return ERR(p->arena, ERRCODE_DUPLICATE_OBJECT,
 		    "check constraint name \"%.*s\" appears multiple times but "
 		    "with different expressions",
 		    STR_FMT(c->name));
+	else if (old->unenforced && !c->unenforced)
+		gw_checks_put(p->arena, &t->checks, &t->n_checks,
+		    &(struct cl_check){c->name, c->condition, .validated = true,
+			.number = old->number, .inherited = true});
 	return NULL;
 }
 
@@ -335,7 +353,9 @@ gw_inherit_checks(struct gw_portal *p, struct gw_table_def *def)
 		    cl_table_by_oid(p->env.catalog, def->parents[k]);
 
 		for (uint32_t i = 0; i < parent->n_checks; i++)
-			if (!parent->checks[i].no_inherit)
+			if (!parent->checks[i].no_inherit &&
+			    !gw_has_not_null_like(
+				p->arena, &t, &parent->checks[i]))
 				TRY(inherit_check(p, &t, &parent->checks[i]));
 	}
 	for (uint32_t i = 0; i < def->n_checks; i++) {

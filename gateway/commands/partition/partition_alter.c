@@ -111,7 +111,7 @@ check_on_partition(struct gw_alter_run *x, const struct cl_table *parent,
 	if (c &&
 	    (cmd->kind == SQL_ALTER_SET_IDENTITY ||
 		(cmd->kind == SQL_ALTER_DROP_IDENTITY && !cmd->if_exists)) &&
-	    x->p->env.postgres_17 &&
+	    x->p->env.postgres >= 17 &&
 	    sql_part_identity_owner(
 		x->a, &x->p->env, x->t, cl_table_column(x->t, c->name)))
 		return ERR(x->a, BAD_TABLE, "cannot %s of a partition",
@@ -234,7 +234,8 @@ check_on_parent(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		    "on partitioned tables");
 	if (cmd->kind == SQL_ALTER_ADD_CONSTRAINT &&
 	    cmd->constraint->kind == SQL_CON_FOREIGN_KEY &&
-	    (cmd->constraint->not_valid || x->stmt->only))
+	    ((cmd->constraint->not_valid && x->p->env.postgres < 18) ||
+		x->stmt->only))
 		return ERR(x->a, ERRCODE_WRONG_OBJECT_TYPE,
 		    "cannot %s foreign key on partitioned table \"%.*s\" "
 		    "referencing relation \"%s\"",
@@ -339,7 +340,8 @@ plan_below(struct gw_alter_run *x, const struct cl_table *parent,
 static struct err *
 run_step(struct gw_portal *p, const struct step *s, bool drops)
 {
-	struct gw_alter_run run = {p, p->arena, .stmt = &s->stmt};
+	struct gw_alter_run run = {
+	    p, p->arena, .stmt = &s->stmt, .below = true};
 
 	for (uint32_t i = 0; i < s->stmt.n_cmds; i++)
 		if (drops ==

@@ -9,6 +9,7 @@
 #include "gateway/commands/routine/trigger.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/check.h"
@@ -59,6 +60,10 @@ check_column(
 		must = "must be marked NOT NULL";
 	else if (c->generated && !own->generated)
 		must = "must be a generated column";
+	else if (c->is_virtual != own->is_virtual)
+		must = c->generated
+			   ? "must be a generated column of the same kind"
+			   : "must not be a generated column";
 	return must ? ERR(a, ERRCODE_DATATYPE_MISMATCH,
 			  "column \"%.*s\" in child table %s", STR_FMT(c->name),
 			  must)
@@ -93,11 +98,14 @@ gw_same_condition(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_check *x,
     const struct cl_check *y)
 {
+	struct cl_check both[2] = {*x, *y};
 	struct expr *ex, *ey;
 
+	both[0].unenforced = both[1].unenforced = false;
 	return sql_same_definition(a, env, t, &x->condition, &y->condition) ||
-	       (!sql_check_bind(a, env, t, x, &ex) &&
-		   !sql_check_bind(a, env, t, y, &ey) && ex_equal(ex, ey));
+	       (!sql_check_bind(a, env, t, &both[0], &ex) &&
+		   !sql_check_bind(a, env, t, &both[1], &ey) &&
+		   ex_equal(ex, ey));
 }
 
 struct err *
@@ -117,7 +125,7 @@ gw_check_child(
 		const struct cl_check *own =
 		    gw_checks_find(t->checks, t->n_checks, c->name);
 
-		if (c->no_inherit)
+		if (c->no_inherit || gw_has_not_null_like(e->a, t, c))
 			continue;
 		if (!own)
 			return ERR(e->a, ERRCODE_DATATYPE_MISMATCH,

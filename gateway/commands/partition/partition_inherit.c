@@ -8,6 +8,7 @@
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/text_object.h"
@@ -249,7 +250,7 @@ same_index(
 	    i->primary == own->primary && (own->constraint || !i->constraint) &&
 	    i->nulls_not_distinct == own->nulls_not_distinct &&
 	    i->deferrable == own->deferrable &&
-	    i->exclusion == own->exclusion &&
+	    i->exclusion == own->exclusion && i->temporal == own->temporal &&
 	    i->where_computed == own->where_computed &&
 	    (!i->where_computed ||
 		same_text(x, i, i->where_sql, own, own->where_sql)) &&
@@ -414,9 +415,10 @@ equivalent_foreign(const struct pair *x, const struct cl_foreign *f)
 	size_t at = 0;
 
 	while ((own = cl_foreign_of(x->p->env.catalog, x->child->id, &at)))
-		if (!own->inherited_from && own->validated &&
-		    own->parent == f->parent && own->full == f->full &&
-		    own->on_delete == f->on_delete &&
+		if (!own->inherited_from && (own->validated || !f->validated) &&
+		    own->unenforced == f->unenforced &&
+		    own->period == f->period && own->parent == f->parent &&
+		    own->full == f->full && own->on_delete == f->on_delete &&
 		    own->on_update == f->on_update &&
 		    own->deferrable == f->deferrable &&
 		    own->initially_deferred == f->initially_deferred &&
@@ -464,8 +466,9 @@ inherit_foreign(struct pair *x, const struct cl_foreign *f)
 		names_of(x->a, cl_catalog_table(c, f->parent), f->refs,
 		    f->n_columns),
 		f->n_columns, f->full, f->on_delete, f->on_update,
-		names_of(x->a, x->parent, f->set, f->n_set), f->n_set, false,
-		f->deferrable, f->initially_deferred, !f->by_columns}};
+		names_of(x->a, x->parent, f->set, f->n_set), f->n_set,
+		!f->validated, f->deferrable, f->initially_deferred,
+		!f->by_columns, f->unenforced, f->period}};
 
 	if (!own)
 		TRY(gw_ddl_alter_table(&x->p->stmt, x->a, x->child->id,
@@ -482,12 +485,16 @@ inherit_check(struct pair *x, const struct cl_check *check)
 	const struct cl_check *own =
 	    gw_checks_find(x->child->checks, x->child->n_checks, check->name);
 	struct gw_alter_check add = {.table = x->child->id,
-	    .check = {.condition = check->condition},
+	    .check = {.condition = check->condition,
+		.not_null = check->not_null,
+		.unenforced = check->unenforced},
 	    .name = check->name,
 	    .not_valid = !check->validated,
 	    .env = &x->p->env};
 
-	if (own &&
+	if (gw_has_not_null_like(x->a, x->child, check))
+		return NULL;
+	if (own && (!own->unenforced || check->unenforced) &&
 	    sql_same_definition(x->a, &x->p->env, x->child, &own->condition,
 		&check->condition) &&
 	    (own->validated || !check->validated))

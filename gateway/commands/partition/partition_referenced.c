@@ -158,6 +158,8 @@ gw_referenced_detach(struct gw_portal *p, const struct cl_table *parent,
 		const struct sql_foreign *part;
 		struct sql_foreign *k;
 
+		if (f->unenforced)
+			continue;
 		TRY(sql_foreign_open(p->arena, p->env.ex, before, f, &k));
 		for (uint32_t i = 0; !k->child->partitioning.strategy && i < n;
 		     i++) {

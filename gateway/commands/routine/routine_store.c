@@ -172,11 +172,10 @@ decide_store(struct gw_change *ch, void *arg)
 		f->options = cl_options_set(
 		    ch->arena, f->options, STR(SQL_ROUTINE_EXACT), STR("1"));
 	/* Repeating a definition must not change the results that it gives. */
-	if (old && str_eq(old->u.routine.body.text, f->body.text)
-		? sql_routine_follows_17(&old->u.routine)
-		: sql_follows_17(&env))
-		f->options = cl_options_set(
-		    ch->arena, f->options, STR(SQL_ROUTINE_17), STR("1"));
+	sql_routine_set_version(ch->arena, f,
+	    old && str_eq(old->u.routine.body.text, f->body.text)
+		? sql_routine_version(&old->u.routine)
+		: sql_rules_version(&env));
 	if (gw_level(x->p->stmt.worker) >= CL_FEATURE_OVERRIDABLE_NAMES &&
 	    !f->standard_body && f->form != CL_AGGREGATE &&
 	    (old ? ex_has_former_names(ch->catalog, &old->u.routine)

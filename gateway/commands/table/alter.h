@@ -27,6 +27,7 @@ struct gw_alter_run {
 	struct gw_alteration *list;
 	uint32_t n, cap;
 	struct err *cascaded; /* a notice, sent when the list has run */
+	bool below;           /* the statement names an ancestor of the table */
 };
 
 typedef struct err *gw_alter_binder(
@@ -96,10 +97,8 @@ gw_alter_binder gw_alter_add_column, gw_alter_set_expression;
 
 /* ---- alter_column.c ---- */
 
-gw_alter_binder gw_alter_drop_column, gw_alter_default, gw_alter_set_not_null,
-    gw_alter_drop_not_null, gw_alter_drop_expression;
-/* 23502 if the column is NULL in some row. */
-struct err *gw_alter_check_not_null(struct gw_alter_run *x, const char *column);
+gw_alter_binder gw_alter_drop_column, gw_alter_default,
+    gw_alter_drop_expression;
 /* Makes the change depend on the sequences that the default draws from. */
 void gw_edit_need_sequences(struct gw_edit *e, const struct cl_column *c);
 

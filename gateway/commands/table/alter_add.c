@@ -6,7 +6,9 @@
 #include "expr/table.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
+#include "gateway/commands/table/alter_not_null.h"
 #include "gateway/routine/event.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/schema/stale_index.h"
 #include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
@@ -77,6 +79,7 @@ define_value(struct gw_edit *e, struct adding *x, struct cl_column *c)
 		gw_edit_need_sequences(e, c);
 		return set_missing(e, c, &x->rewrite);
 	}
+	x->rewrite = !c->is_virtual;
 	c->generated = generated;
 	return gw_without_position(sql_generated_define(
 	    e->a, &e->env, e->table, c, x->spec.generated, generated));
@@ -134,6 +137,10 @@ append_column(struct gw_edit *e)
 	t->n_columns++;
 	TRY(gw_check_not_recursive(e->a, e->ch->catalog, t->id, c));
 	TRY(define_value(e, x, c));
+	if (e->run->below)
+		c->not_null = STR_NONE;
+	else if (c->flags & CL_COL_NOT_NULL)
+		gw_not_null_keep_names(e->a, &e->env, t, e->columns);
 	return plan_row_type(e, x, c);
 }
 
@@ -275,5 +282,10 @@ gw_alter_set_expression(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	TRY(gw_alter_atomic(x));
 	TRY(gw_alter_edit_column(x, cmd, set_expression, NULL));
+	/* The rewrite also tests the checks, which may read a virtual column.
+	 */
+	if (cl_table_column(x->t, str_c(cmd->name))->is_virtual &&
+	    !x->t->n_checks)
+		return NULL;
 	return fill_rows(x, cmd->name, STR_NONE);
 }

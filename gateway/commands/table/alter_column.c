@@ -1,10 +1,9 @@
-/* DROP COLUMN, and changes to a column's default and NOT NULL. */
+/* DROP COLUMN, and changes to a column's default. */
 #include "cluster/definition.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
-#include "gateway/schema/checks.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/depend_drop.h"
 #include "gateway/schema/stale_index.h"
@@ -194,6 +193,10 @@ drop_expression(struct gw_edit *e)
 {
 	struct err *r;
 
+	if (e->column->is_virtual)
+		return ERR(e->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "ALTER TABLE / DROP EXPRESSION is not supported for "
+		    "virtual generated columns");
 	if (e->column->generated) {
 		e->column->generated = NULL;
 		return NULL;
@@ -210,74 +213,4 @@ gw_alter_drop_expression(
     struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
 	return gw_alter_edit_column(x, cmd, drop_expression, NULL);
-}
-
-/* ---- NOT NULL ---- */
-
-struct err *
-gw_alter_check_not_null(struct gw_alter_run *x, const char *column)
-{
-	const struct sql_validation v = {.table = x->t,
-	    .column = cl_table_column(x->t, str_c(column)),
-	    .trusts_checks = true};
-	struct err *e;
-	bool violated;
-
-	ASSERT(v.column);
-	TRY(gw_validate_rows(&x->p->stmt, x->a, &x->p->env, &v, &violated));
-	if (!violated)
-		return NULL;
-	e = gw_column_error(x->a, ERRCODE_NOT_NULL_VIOLATION, x->t->name,
-	    column, "contains null values");
-	e->table = arena_cstr(x->a, x->t->name);
-	e->column = column;
-	return e;
-}
-
-static struct err *
-set_not_null(struct gw_edit *e)
-{
-	*(bool *)e->arg = e->unchanged = e->column->flags & CL_COL_NOT_NULL;
-	e->column->flags |= CL_COL_NOT_NULL;
-	return NULL;
-}
-
-struct err *
-gw_alter_set_not_null(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
-{
-	bool already;
-
-	TRY(gw_alter_atomic(x));
-	TRY(gw_alter_edit_column(x, cmd, set_not_null, &already));
-	return already ? NULL : gw_alter_check_not_null(x, cmd->name);
-}
-
-static struct err *
-drop_not_null(struct gw_edit *e)
-{
-	struct cl_replica_identity identity =
-	    cl_replica_identity(e->ch->catalog, e->table);
-	struct cl_primary key;
-
-	if (gw_is_identity(e->column))
-		return column_is(
-		    e, ERRCODE_SYNTAX_ERROR, "is an identity column");
-	(void)cl_table_primary(e->ch->catalog, e->table, &key);
-	if (cl_ids_have(key.columns, key.n, e->column->id))
-		return ERR(e->a, ERRCODE_INVALID_TABLE_DEFINITION,
-		    "column \"%s\" is in a primary key", e->cmd->name);
-	/* A subscriber could not find a row by a NULL. */
-	if (cl_ids_have(identity.columns, identity.n, e->column->id))
-		return ERR(e->a, ERRCODE_INVALID_TABLE_DEFINITION,
-		    "column \"%s\" is in index used as replica identity",
-		    e->cmd->name);
-	e->unchanged = !(e->column->flags & CL_COL_NOT_NULL);
-	e->column->flags &= ~CL_COL_NOT_NULL;
-	return NULL;
-}
-
-struct err *
-gw_alter_drop_not_null(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
-{
-	return gw_alter_edit_column(x, cmd, drop_not_null, NULL);
 }

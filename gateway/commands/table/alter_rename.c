@@ -4,6 +4,7 @@
 #include "gateway/commands/table/alter.h"
 #include "gateway/schema/ddl_object.h"
 #include "gateway/schema/depend.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/stored_fields.h"
 #include "sql/define/definition.h"
@@ -72,6 +73,7 @@ rename_table_column(struct gw_edit *e)
 				 e->a, e->table->name, r->part, "rename")
 			   : no_such_column(e->a, r->part);
 	TRY(gw_edit_claim_name(e, r->to));
+	gw_not_null_keep_names(e->a, &e->env, e->table, e->columns);
 	e->columns[c - e->table->columns].name = str_c(r->to);
 	TRY(check_unconverted(e->ch, e->env,
 	    cl_find(e->ch->catalog, CL_TABLE, e->table->id),

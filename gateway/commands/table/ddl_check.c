@@ -79,6 +79,10 @@ validate_rows(struct gw_stmt *s, struct arena *a, void *arg)
 	TRY(gw_validate_rows(s, a, &env, &v, &violated));
 	if (!violated)
 		return NULL;
+	if (x->check.not_null)
+		return gw_column_has_nulls(a, v.table,
+		    cl_table_column(
+			v.table, sql_not_null_column(a, &x->check)));
 	return violation(a, now, v.table,
 	    x->added.wanted.len ? x->added.wanted : x->check.name);
 }
@@ -105,7 +109,8 @@ choose_name(const struct gw_altering *x, const struct gw_alter_check *add)
 			taken = arena_more(a, taken, n, &cap, sizeof *taken);
 			taken[n++] = *c;
 		}
-	return gw_checks_name(a, taken, n, x->table->name, add->column);
+	return gw_checks_name(
+	    a, taken, n, x->table->name, add->column, &add->check);
 }
 
 static struct err *

@@ -4,7 +4,9 @@
 #include "cluster/oid.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/ddl_alter.h"
+#include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
+#include "sql/bind/system.h"
 
 static struct err *
 change_deferral(struct gw_altering *x, void *arg)
@@ -31,6 +33,79 @@ change_deferral(struct gw_altering *x, void *arg)
 
 const struct gw_alter_op gw_alter_deferral = {.change = change_deferral};
 
+/* ---- ENFORCED and NOT ENFORCED ---- */
+
+static const char **
+names_of(
+    struct arena *a, const struct cl_table *t, const uint32_t *ids, uint32_t n)
+{
+	const char **names = NEW_N(a, const char *, n + 1);
+
+	for (uint32_t i = 0; i < n; i++)
+		names[i] = arena_cstr(a, cl_table_column_id(t, ids[i])->name);
+	return names;
+}
+
+/* The key as it would be written, with the attributes of `change`. */
+static struct sql_constraint
+written_key(const struct gw_alter_run *x, const struct cl_object *o,
+    struct sql_constraint change)
+{
+	const struct cl_catalog *c = x->p->env.catalog;
+	const struct cl_foreign *f = &o->u.foreign;
+	const struct cl_table *parent = cl_catalog_table(c, f->parent);
+
+	if (change.keeps_deferral) {
+		change.deferrable = f->deferrable;
+		change.deferred = f->initially_deferred;
+	}
+	change.n_columns = change.n_ref_columns = f->n_columns;
+	change.columns = names_of(x->a, x->t, f->columns, f->n_columns);
+	change.ref_columns = names_of(x->a, parent, f->refs, f->n_columns);
+	change.ref_table =
+	    (struct sql_name){.name = arena_cstr(x->a, parent->name),
+		.schema = arena_cstr(x->a, sql_schema_name(c, parent->schema))};
+	change.match = f->full ? SQL_FK_FULL : SQL_FK_SIMPLE;
+	change.on_delete = (enum sql_fk_action)f->on_delete;
+	change.on_update = (enum sql_fk_action)f->on_update;
+	change.n_delete_columns = f->n_set;
+	change.delete_columns = names_of(x->a, x->t, f->set, f->n_set);
+	change.period = change.ref_period = f->period;
+	change.comment = arena_cstr(x->a, o->comment);
+	return change;
+}
+
+struct err *
+gw_enforcement_translate(
+    struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	const struct sql_constraint *c = cmd->constraint;
+	const struct cl_object *o = cl_find_name(
+	    x->p->env.catalog, CL_FOREIGN, x->t->id, str_c(c->name));
+	struct sql_alter_cmd *both = NEW_N(x->a, struct sql_alter_cmd, 2);
+	struct sql_constraint key;
+
+	if (!o && gw_checks_find(x->t->checks, x->t->n_checks, str_c(c->name)))
+		return ERR(x->a, ERRCODE_WRONG_OBJECT_TYPE,
+		    "cannot alter enforceability of constraint \"%s\" of "
+		    "relation \"%.*s\"",
+		    c->name, STR_FMT(x->t->name));
+	key = o ? written_key(x, o, *c) : *c;
+	both[0] =
+	    (struct sql_alter_cmd){SQL_ALTER_DROP_CONSTRAINT, .name = c->name};
+	both[1] = *cmd;
+	both[1].constraint = arena_dup(x->a, &key, sizeof key);
+	if (o &&
+	    o->u.foreign.unenforced != (c->enforcement == SQL_NOT_ENFORCED)) {
+		both[1].kind = SQL_ALTER_ADD_CONSTRAINT;
+		gw_alter_append(x, &both[0]);
+	}
+	gw_alter_append(x, &both[1]);
+	return NULL;
+}
+
+/* ---- ENABLE and DISABLE TRIGGER ALL ---- */
+
 /* Switches the checks of the keys that partitions have inherited from `key`. */
 static void
 switch_partitions(
@@ -48,7 +123,7 @@ switch_partitions(
 		    f ? cl_ddl_find(ch->ddl, CL_FOREIGN, f->id) : NULL;
 		struct cl_object o;
 
-		if (!old)
+		if (!old || old->u.foreign.unenforced)
 			continue;
 		o = *old;
 		switch_partitions(ch, &o, disable);
@@ -77,7 +152,7 @@ change_triggers(struct gw_altering *x, void *arg)
 		struct cl_object o = *old;
 		struct cl_foreign *f = &o.u.foreign;
 
-		if (o.kind != CL_FOREIGN ||
+		if (o.kind != CL_FOREIGN || f->unenforced ||
 		    (f->table != table->id && f->parent != table->id))
 			continue;
 		if (x->ch->stmt->as_role)

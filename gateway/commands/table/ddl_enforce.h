@@ -21,4 +21,12 @@ struct gw_triggers {
 };
 extern const struct gw_alter_op gw_alter_triggers;
 
+struct gw_alter_run;
+struct sql_alter_cmd;
+/* Appends the sub-commands for ALTER CONSTRAINT ... [NOT] ENFORCED. A key whose
+ * enforcement changes is defined again, which tells all writers and validates.
+ */
+struct err *gw_enforcement_translate(
+    struct gw_alter_run *x, const struct sql_alter_cmd *cmd);
+
 #endif

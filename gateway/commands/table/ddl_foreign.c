@@ -8,6 +8,7 @@
 #include "expr/text/collation.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/kv/source.h"
+#include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/validation.h"
@@ -16,6 +17,7 @@
 #include "sql/access/need.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/text_object.h"
+#include "sql/bind/virtual_column.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/partition/tree.h"
@@ -69,7 +71,11 @@ is_key(const struct cl_index *i, const struct making *x)
 {
 	uint32_t ids[CL_INDEX_COLUMNS_MAX];
 
-	if (!i->unique || i->state != CL_INDEX_PUBLIC || i->where.len)
+	if (!(x->def->period ? i->temporal && !i->copy_of : i->unique) ||
+	    i->state != CL_INDEX_PUBLIC || i->where.len)
+		return false;
+	if (x->def->period &&
+	    i->columns[i->n_columns - 1].column != x->refs[x->def->n_refs - 1])
 		return false;
 	for (uint32_t k = 0; k < i->n_columns; k++)
 		ids[k] = i->columns[k].column;
@@ -149,7 +155,8 @@ find_key(struct making *x)
 {
 	const struct cl_table *p = x->parent;
 	const struct cl_index *i, *oldest = NULL;
-	bool primary = same_set(x->refs, x->def->n_refs, p->pkey, p->n_pkey);
+	bool primary = !x->def->period &&
+		       same_set(x->refs, x->def->n_refs, p->pkey, p->n_pkey);
 	bool deferrable = false;
 
 	for (size_t at = 0; (i = cl_index_each(x->ch->catalog, p->id, &at));) {
@@ -167,18 +174,42 @@ find_key(struct making *x)
 	return deferrable ? deferrable_key(x, "unique constraint") : no_key(x);
 }
 
+/* Without a list of columns, the key refers to the primary key of its kind. */
+static struct err *
+find_primary(const struct making *x, struct cl_primary *key)
+{
+	const struct cl_index *temporal =
+	    gw_temporal_primary(x->ch->catalog, x->parent);
+
+	if (!temporal && !cl_table_primary(x->ch->catalog, x->parent, key))
+		return ERR(x->ch->arena, ERRCODE_UNDEFINED_OBJECT,
+		    "there is no primary key for referenced table \"%.*s\"",
+		    STR_FMT(x->parent->name));
+	if (x->def->period != (temporal != NULL))
+		return ERR(x->ch->arena, ERRCODE_INVALID_FOREIGN_KEY,
+		    temporal
+			? "foreign key must use PERIOD when referencing a "
+			  "primary key using WITHOUT OVERLAPS"
+			: "foreign key uses PERIOD on the referencing table "
+			  "but not the referenced table");
+	if (!temporal)
+		return NULL;
+	key->index = temporal;
+	for (; key->n < temporal->n_columns; key->n++)
+		key->columns[key->n] = temporal->columns[key->n].column;
+	return NULL;
+}
+
 static struct err *
 find_refs(struct making *x)
 {
 	const struct gw_foreign_def *d = x->def;
 	const struct cl_table *p = x->parent;
 	struct arena *a = x->ch->arena;
-	struct cl_primary key;
+	struct cl_primary key = {0};
 
-	if (!cl_table_primary(x->ch->catalog, p, &key) && !d->n_refs)
-		return ERR(a, ERRCODE_UNDEFINED_OBJECT,
-		    "there is no primary key for referenced table \"%.*s\"",
-		    STR_FMT(p->name));
+	if (!d->n_refs)
+		TRY(find_primary(x, &key));
 	if (!d->n_refs && key.index && key.index->deferrable)
 		return deferrable_key(x, "primary key");
 	if ((d->n_refs ? d->n_refs : key.n) != d->n_columns)
@@ -282,12 +313,42 @@ check_generated(struct making *x)
 	bool update = d->on_update >= CL_CASCADE;
 
 	for (uint32_t i = 0; i < d->n_columns; i++)
+		TRY(sql_refuse_virtual(x->ch->arena,
+		    cl_table_column_id(x->t, x->columns[i]),
+		    "foreign key constraints"));
+	for (uint32_t i = 0; i < d->n_columns; i++)
 		if (cl_table_column_id(x->t, x->columns[i])->generated &&
 		    (update || d->on_delete >= CL_SET_NULL))
 			return ERR(x->ch->arena, ERRCODE_SYNTAX_ERROR,
 			    "invalid ON %s action for foreign key constraint "
 			    "containing generated column",
 			    update ? "UPDATE" : "DELETE");
+	return NULL;
+}
+
+static struct err *
+check_period(const struct making *x)
+{
+	const struct gw_foreign_def *d = x->def;
+	struct arena *a = x->ch->arena;
+
+	if (d->on_update || d->on_delete)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "unsupported ON %s action for foreign key constraint using "
+		    "PERIOD",
+		    d->on_update ? "UPDATE" : "DELETE");
+	if (x->t->open || x->parent->partitioning.strategy)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "a foreign key with PERIOD %s table is not supported",
+		    x->t->open ? "of an open" : "to a partitioned");
+	for (uint32_t i = 0; i < d->n_columns; i++)
+		if (!ex_collation_is_deterministic(
+			cl_table_column_id(x->t, x->columns[i])->collation) ||
+		    !ex_collation_is_deterministic(
+			cl_table_column_id(x->parent, x->refs[i])->collation))
+			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+			    "a foreign key with PERIOD does not support "
+			    "nondeterministic collations");
 	return NULL;
 }
 
@@ -426,7 +487,7 @@ collate_loosely(const struct making *x, struct cl_index_column *columns)
 static void
 make_index(struct making *x)
 {
-	uint32_t n = x->def->n_columns;
+	uint32_t n = sql_foreign_n_equal(x->f);
 	struct cl_index_column *columns =
 	    NEW_N(x->ch->own, struct cl_index_column, n);
 	struct cl_index i = {
@@ -514,7 +575,7 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 {
 	const struct gw_foreign_def *def = m->def;
 	struct making x = {.ch = ch, .t = t, .m = m, .def = def, .f = out};
-	struct cl_object o = {.kind = CL_FOREIGN};
+	struct cl_object o = {.kind = CL_FOREIGN, .comment = def->comment};
 
 	x.parent = !def->parent || def->parent == t->id
 		       ? t
@@ -538,7 +599,11 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	    .set = x.set,
 	    .deferrable = def->deferrable,
 	    .initially_deferred = def->initially_deferred,
-	    .validated = m->state == CL_INDEX_PUBLIC};
+	    .period = def->period,
+	    .unenforced = def->unenforced,
+	    .child_disabled = def->unenforced,
+	    .parent_disabled = def->unenforced,
+	    .validated = m->state == CL_INDEX_PUBLIC && !def->unenforced};
 	TRY(choose_name(&x));
 	if (t->open) {
 		TRY(find_refs(&x));
@@ -550,9 +615,12 @@ gw_foreign_add(struct gw_change *ch, struct cl_table *t,
 	TRY(check_privilege(&x));
 	TRY(check_generated(&x));
 	TRY(check_types(&x));
-	out->by_columns = !def->by_index && has_strings(&x) &&
+	if (def->period)
+		TRY(check_period(&x));
+	out->by_columns = !def->by_index && !def->period && has_strings(&x) &&
 			  gw_has_level(ch->stmt, CL_FEATURE_LOOSE_FOREIGN_KEYS);
-	make_index(&x);
+	if (!def->unenforced)
+		make_index(&x);
 	TRY(tell_parent(&x));
 	out->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, 1);
 	o.u.foreign = *out;

@@ -3,8 +3,10 @@
 #include "cluster/publication.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/table/ddl_alter.h"
+#include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "sql/bind/equality.h"
+#include "sql/bind/virtual_column.h"
 
 /* ---- the index ---- */
 
@@ -67,6 +69,8 @@ gw_unique_index(struct gw_change *ch, const struct cl_table *t,
 
 		if (!c)
 			return no_column(ch->arena, t, def, def->columns[i]);
+		TRY(sql_refuse_virtual(ch->arena, c,
+		    def->primary ? "primary keys" : "unique constraints"));
 		TRY(sql_check_key_fields(ch->arena, ch->catalog, c->type));
 		columns[i].column = c->id;
 		columns[i].type = c->type;
@@ -136,7 +140,8 @@ make_primary(struct gw_altering *x, struct cl_index *index)
 {
 	struct cl_primary old;
 
-	if (cl_table_primary(x->ch->catalog, x->table, &old))
+	if (cl_table_primary(x->ch->catalog, x->table, &old) ||
+	    gw_temporal_primary(x->ch->catalog, x->table))
 		return gw_second_key(x->ch->arena, x->table);
 	for (uint32_t i = 0; i < index->n_columns; i++)
 		if (!(cl_table_column_id(x->table, index->columns[i].column)

@@ -126,14 +126,16 @@ split(struct splitting *x, struct sql_constraints *list,
 			    c->position));
 		if (c->kind == SQL_CON_DEFAULT)
 			needs &= !column || has_one_default(column, all);
-		if (!needs ||
-		    (c->kind != SQL_CON_DEFAULT && c->kind != SQL_CON_CHECK)) {
+		needs &= c->kind == SQL_CON_DEFAULT || c->kind == SQL_CON_CHECK;
+		/* The table's own temporal key is added after its creation. */
+		needs |= c->period && !strcmp(c->ref_table.name, x->table.name);
+		if (!needs) {
 			list->items[list->n++] = *c;
 			continue;
 		}
 		/* A check of a new table is valid, whatever it says. */
 		check = arena_dup(a, c, sizeof *c);
-		check->not_valid = false;
+		check->not_valid = c->enforcement == SQL_NOT_ENFORCED;
 		later->cmds = arena_more(a, later->cmds, later->n_cmds, &x->cap,
 		    sizeof *later->cmds);
 		later->cmds[later->n_cmds++] =

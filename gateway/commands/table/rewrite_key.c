@@ -4,10 +4,12 @@
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/table/rewrite_int.h"
+#include "gateway/schema/checks.h"
 #include "gateway/schema/depend.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
+#include "sql/bind/virtual_column.h"
 
 struct keying {
 	struct gw_change *ch;
@@ -259,9 +261,12 @@ add_key(struct keying *k)
 			key[i] = index->columns[i].column;
 		else
 			TRY(named_column(k, r->key.columns[i], &key[i]));
+		TRY(sql_refuse_virtual(
+		    k->ch->arena, column_of(k, key[i]), "primary keys"));
 		column_of(k, key[i])->flags |= CL_COL_NOT_NULL;
 	}
-	if (r->keys_added > 1 || cl_table_primary(k->ch->catalog, t, &old))
+	if (r->keys_added > 1 || cl_table_primary(k->ch->catalog, t, &old) ||
+	    gw_temporal_primary(k->ch->catalog, t))
 		return gw_second_key(k->ch->arena, t);
 	TRY(choose_name(k, index));
 	remove_hidden_key(k);

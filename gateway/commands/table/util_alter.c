@@ -10,6 +10,7 @@
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/routine/trigger.h"
+#include "gateway/commands/table/alter_not_null.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/table/ddl_enforce.h"
 #include "gateway/commands/table/series_options.h"
@@ -368,7 +369,9 @@ add_check(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		return unsupported(x, "ADD CHECK on an open (schemaless) table",
 		    cmd->position);
 	*check = (struct gw_alter_check){.table = x->t->id,
-	    .check.no_inherit = gw_is_no_inherit(x->p, c),
+	    .check = {.no_inherit = gw_is_no_inherit(x->p, c),
+		.not_null = c->not_null,
+		.unenforced = c->enforcement == SQL_NOT_ENFORCED},
 	    .name = str_c(c->name),
 	    .not_valid = c->not_valid,
 	    .env = &x->p->env};
@@ -443,12 +446,15 @@ validate_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	struct gw_alter_check *check = find_check(x, cmd->name);
 	struct gw_validate *v = NEW(x->a, struct gw_validate);
 
+	if (check ? check->check.unenforced : o && o->u.foreign.unenforced)
+		return ERR(x->a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "cannot validate NOT ENFORCED constraint");
 	if (check) {
 		add(x, &gw_alter_validate_check, check);
 		return NULL;
 	}
 	if (added) {
-		added->def.not_valid = false;
+		added->def.not_valid = added->def.unenforced;
 		return NULL;
 	}
 	if (!o && (find_unique(x, cmd->name) ||
@@ -524,7 +530,8 @@ warn_of_unswitched_keys(struct gw_alter_run *x, bool disable)
 
 	for (size_t at = 0;
 	     (f = cl_foreign_to_rows(x->p->env.catalog, x->t->id, &at));)
-		if (f->parent != x->t->id && f->parent_disabled != disable)
+		if (f->parent != x->t->id && !f->unenforced &&
+		    f->parent_disabled != disable)
 			gw_session_warn(x->p->session, x->a,
 			    ERRCODE_FEATURE_NOT_SUPPORTED,
 			    "foreign key \"%.*s\" stays %s, because it refers "
@@ -1022,6 +1029,18 @@ keep_unchanged(struct gw_alter_run *x, const struct cl_table *t)
 	    s, x->a, cl_find(s->catalog, CL_TABLE, t->id), CL_MAINTENANCE);
 }
 
+/* The statement with the sub-commands that x has by now. */
+static const struct sql_alter_table *
+translated(const struct gw_alter_run *x)
+{
+	struct sql_alter_table *at = arena_dup(x->a, x->stmt, sizeof *at);
+
+	at->cmds = NEW_N(x->a, struct sql_alter_cmd, x->n_cmds);
+	for (at->n_cmds = 0; at->n_cmds < x->n_cmds; at->n_cmds++)
+		at->cmds[at->n_cmds] = *x->cmds[at->n_cmds];
+	return at;
+}
+
 struct err *
 gw_util_alter(struct gw_session *s, struct gw_portal *p)
 {
@@ -1050,9 +1069,15 @@ gw_util_alter(struct gw_session *s, struct gw_portal *p)
 		if (!commands[cmd->kind].bind &&
 		    cmd->kind != SQL_ALTER_COLUMN_TYPE)
 			return unsupported(&x, name_of(cmd), cmd->position);
-		gw_alter_append(&x, cmd);
+		TRY(cmd->kind == SQL_ALTER_CONSTRAINT &&
+			    cmd->constraint->enforcement
+			? gw_enforcement_translate(&x, cmd)
+			: gw_not_null_translate(&x, cmd));
 	}
 	named = x.t;
+	if (!x.n_cmds)
+		return keep_unchanged(&x, named);
+	x.stmt = translated(&x);
 	TRY(gw_register_unique_columns(&x));
 	if (x.t->n_parents || cl_has_inheritors(p->env.catalog, x.t))
 		TRY(gw_inherit_alter(&x));
@@ -1089,6 +1114,7 @@ rename_constraint(struct gw_portal *p)
 	const struct gw_alteration foreign = {&gw_alter_rename_foreign, &f};
 	const struct cl_object *o;
 	const struct cl_index *i;
+	bool found;
 
 	TRY(gw_util_find(p, &r->name, r->if_exists, &o));
 	if (!o)
@@ -1100,6 +1126,9 @@ rename_constraint(struct gw_portal *p)
 	TRY(gw_must_own(&p->stmt, x.a, x.t->owner, "table", x.t->name));
 	if (find_check(&x, r->part))
 		return gw_partition_rename(&x, rename_check);
+	TRY(gw_not_null_rename(&x, r, &found));
+	if (found)
+		return NULL;
 	o = find_foreign(&x, r->part);
 	if (o) {
 		f.id = o->id;

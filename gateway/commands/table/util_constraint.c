@@ -215,6 +215,12 @@ gw_foreign_read(struct gw_portal *p, const struct sql_constraint *c,
 	*one = column;
 	if (c->match == SQL_FK_PARTIAL)
 		return unsupported(a, c, "MATCH PARTIAL");
+	if (c->n_ref_columns && c->period != c->ref_period)
+		return ERR(a, ERRCODE_INVALID_FOREIGN_KEY,
+		    "foreign key uses PERIOD on the %s table but not the %s "
+		    "table",
+		    c->period ? "referencing" : "referenced",
+		    c->period ? "referenced" : "referencing");
 	*out = (struct gw_foreign_def){.name = str_c(c->name),
 	    .columns = column ? names_of(a, one, 1)
 			      : names_of(a, c->columns, c->n_columns),
@@ -229,6 +235,9 @@ gw_foreign_read(struct gw_portal *p, const struct sql_constraint *c,
 	    .n_set = c->n_delete_columns,
 	    .deferrable = c->deferrable,
 	    .initially_deferred = c->deferred,
-	    .not_valid = c->not_valid};
+	    .not_valid = c->not_valid,
+	    .unenforced = c->enforcement == SQL_NOT_ENFORCED,
+	    .period = c->period,
+	    .comment = str_c(c->comment)};
 	return find_parent(p, &c->ref_table, made, &out->parent);
 }

@@ -141,7 +141,7 @@ read_table(struct gw_portal *p, const struct cl_table *t, struct gw_like *out)
 	out->columns = t->columns;
 	out->n_columns = t->n_columns;
 	out->checks = t->checks;
-	out->n_checks = out->clause->constraints ? t->n_checks : 0;
+	out->n_checks = t->n_checks;
 	if (out->clause->indexes)
 		read_indexes(p, t, out);
 	return NULL;

@@ -14,6 +14,7 @@
 #include "gateway/commands/view/matview.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/membership.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/placing.h"
 #include "gateway/schema/sharding.h"
@@ -22,6 +23,7 @@
 #include "sql/bind/compatibility.h"
 #include "sql/bind/equality.h"
 #include "sql/bind/modify/series_rules.h"
+#include "sql/bind/virtual_column.h"
 #include "sql/define/column_expr.h"
 
 struct making {
@@ -280,6 +282,7 @@ note_generated(struct making *m, uint32_t i, const struct sql_constraint *c)
 		return twice(m, col, "both default and generation expression",
 		    has_sequence(m, i) ? 0 : c->position);
 	m->generated[i] = c->expr;
+	col->is_virtual = c->is_virtual;
 	return NULL;
 }
 
@@ -325,6 +328,116 @@ column_type(struct making *m, uint32_t i, const struct sql_typename *t)
 	return define_sequence(m->a, &none, col->type, add_sequence(m, i));
 }
 
+/* ---- NOT NULL ---- */
+
+static void
+note_not_null_check(
+    struct making *m, const struct cl_column *col, struct sql_constraint c)
+{
+	c = gw_not_null_as_check(m->a, c, arena_cstr(m->a, col->name));
+	m->checks[m->n_checks++] = arena_dup(m->a, &c, sizeof c);
+}
+
+/* Earlier versions ignore the name. The statement's own constraint gets one in
+ * any case, which also marks it as local. */
+static struct err *
+set_not_null(
+    struct making *m, struct cl_column *col, const struct sql_constraint *c)
+{
+	struct str name = gw_not_null_detail(col, GW_NOT_NULL_NAME);
+	const struct str derived = gw_object_name(
+	    m->a, str_c(m->ct->table.name), col->name, GW_NOT_NULL_LABEL);
+
+	if (c->no_inherit) {
+		note_not_null_check(m, col, *c);
+		return NULL;
+	}
+	col->flags |= CL_COL_NOT_NULL;
+	if (m->p->env.postgres < 18)
+		return NULL;
+	if (c->name && name.len && !str_eq(name, str_c(c->name)) &&
+	    !str_eq(name, derived) && !m->ct->n_likes)
+		return ERR(m->a, ERRCODE_SYNTAX_ERROR,
+		    "conflicting not-null constraint names \"%.*s\" and \"%s\"",
+		    STR_FMT(name), c->name);
+	if (c->name || (!name.len && m->t->n_parents))
+		gw_not_null_set(m->a, col, GW_NOT_NULL_NAME,
+		    c->name ? str_c(c->name) : derived);
+	return NULL;
+}
+
+static struct err *
+set_not_null_named(
+    struct making *m, const char *name, const struct sql_constraint *c)
+{
+	const uint32_t i = find_column(m, name);
+
+	if (i == UINT32_MAX)
+		return ERR(m->a, ERRCODE_UNDEFINED_COLUMN,
+		    "column \"%s\" of relation \"%s\" does not exist", name,
+		    m->ct->table.name);
+	return set_not_null(m, &m->columns[i], c);
+}
+
+/* Rows store NULL for a virtual column, so its NOT NULL becomes a check. */
+static void
+move_not_null_of_virtual(struct making *m)
+{
+	for (struct cl_column *c = m->columns; c < m->columns + m->t->n_columns;
+	     c++) {
+		const struct str name = gw_not_null_detail(c, GW_NOT_NULL_NAME);
+
+		if (!c->is_virtual || !(c->flags & CL_COL_NOT_NULL))
+			continue;
+		note_not_null_check(m, c,
+		    (struct sql_constraint){
+			.name = name.len ? arena_cstr(m->a, name) : NULL});
+		c->flags &= ~CL_COL_NOT_NULL;
+		c->not_null = STR_NONE;
+	}
+}
+
+/* Once the table has all its columns and checks. */
+static struct err *
+name_not_nulls(struct making *m)
+{
+	const struct cl_table shape = {.name = m->t->name,
+	    .pkey_name = m->t->pkey_name,
+	    .columns = m->columns,
+	    .n_columns = m->t->n_columns,
+	    .checks = m->t->checks,
+	    .n_checks = m->t->n_checks,
+	    .parents = m->t->parents,
+	    .n_parents = m->t->n_parents};
+	struct gw_not_nulls all;
+
+	if (m->p->env.postgres < 18)
+		return NULL;
+	all = gw_not_nulls_of(m->a, m->p->env.catalog, &shape);
+	for (const struct gw_not_null *x = all.items; x < all.items + all.n;
+	     x++) {
+		const struct str name =
+		    gw_not_null_detail(x->column, GW_NOT_NULL_NAME);
+
+		if (x->check && x->check->no_inherit &&
+		    (x->column->flags & CL_COL_NOT_NULL || x->n_parents))
+			return ERR(m->a, ERRCODE_SYNTAX_ERROR,
+			    "conflicting NO INHERIT declarations for not-null "
+			    "constraints on column \"%.*s\"",
+			    STR_FMT(x->column->name));
+		if (!x->check && name.len && !str_eq(name, x->name))
+			return ERR(m->a, ERRCODE_DUPLICATE_OBJECT,
+			    "constraint \"%.*s\" for relation \"%.*s\" already "
+			    "exists",
+			    STR_FMT(name), STR_FMT(shape.name));
+	}
+	if (!m->ct->partition_of)
+		gw_not_null_keep_names(m->a, &m->p->env, &shape, m->columns);
+	return NULL;
+}
+
+/* ---- a column's definition ---- */
+
 static struct err *
 column_constraint(
     struct making *m, uint32_t i, const struct sql_constraint *c, bool *null)
@@ -336,8 +449,7 @@ column_constraint(
 		*null = true;
 		return NULL;
 	case SQL_CON_NOT_NULL:
-		col->flags |= CL_COL_NOT_NULL;
-		return NULL;
+		return set_not_null(m, col, c);
 	case SQL_CON_DEFAULT:
 		if (col->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
 			return twice(
@@ -536,7 +648,8 @@ make_generated(struct making *m)
 
 /* A column that a constraint names. */
 static struct err *
-key_column(struct making *m, const char *name, int position, uint32_t *out)
+key_column(struct making *m, const char *name, const char *what, int position,
+    uint32_t *out)
 {
 	uint32_t i = find_column(m, name);
 
@@ -554,6 +667,7 @@ key_column(struct making *m, const char *name, int position, uint32_t *out)
 			"column \"%s\" named in key does not exist", name),
 		    position);
 	*out = m->columns[i].id;
+	TRY(sql_refuse_virtual(m->a, &m->columns[i], what));
 	TRY(sql_check_key_fields(m->a, m->p->env.catalog, m->columns[i].type));
 	return m->columns[i].type == EX_UNKNOWN
 		   ? NULL
@@ -588,7 +702,7 @@ make_key(struct making *m)
 		    m->key_of_column
 			? arena_cstr(m->a, m->columns[m->key_column].name)
 			: m->key->columns[i],
-		    m->key->position, &pkey[i]));
+		    "primary keys", m->key->position, &pkey[i]));
 		m->columns[pkey[i] - 1].flags |= CL_COL_NOT_NULL;
 		is_index |= !ex_collation_is_deterministic(
 		    m->columns[pkey[i] - 1].collation);
@@ -657,7 +771,7 @@ make_uniques(struct making *m)
 		TRY(gw_unique_read(m->a, u->c, u->column, &def));
 		for (uint32_t k = 0; k < def.n_columns; k++)
 			TRY(key_column(m, arena_cstr(m->a, def.columns[k]),
-			    u->c->position, &id));
+			    "unique constraints", u->c->position, &id));
 		if (is_copied(m, u->c))
 			list[m->t->n_uniques++] = def;
 		else
@@ -729,7 +843,9 @@ make_checks(struct making *m)
 		const struct sql_constraint *c = m->checks[i];
 		struct cl_check check = {.name = str_c(c->name),
 		    .validated = true,
-		    .no_inherit = gw_is_no_inherit(m->p, c)};
+		    .no_inherit = gw_is_no_inherit(m->p, c),
+		    .not_null = c->not_null,
+		    .unenforced = c->enforcement == SQL_NOT_ENFORCED};
 		struct str column;
 
 		if (m->t->open)
@@ -739,9 +855,15 @@ make_checks(struct making *m)
 		    &check.condition, &column));
 		if (!c->name)
 			check.name = gw_checks_name(m->a, m->t->checks,
-			    m->t->n_checks, m->t->name, column);
+			    m->t->n_checks, m->t->name, column, &check);
 		if (m->ct->partition_by)
 			TRY(gw_partition_check_inherits(m->a, m->t->name, c));
+		if (check.not_null &&
+		    gw_not_null_check(m->a,
+			&(struct cl_table){
+			    .checks = m->t->checks, .n_checks = m->t->n_checks},
+			column))
+			continue;
 		if (!merges_check(m, &check))
 			TRY(add_check(m, &check));
 	}
@@ -797,6 +919,11 @@ copy_column(
 	c->statistics = 0;
 	c->inherited = false;
 	c->generated = like->clause->generated ? c->generated : NULL;
+	c->is_virtual &= like->clause->generated;
+	if (m->ct->partition_of)
+		c->not_null = STR_NONE;
+	else if (!like->clause->comments)
+		gw_not_null_set(m->a, c, GW_NOT_NULL_COMMENT, STR_NONE);
 	c->comment = like->clause->comments ? c->comment : STR_NONE;
 	c->storage = like->clause->storage ? c->storage : 0;
 	c->compression = like->clause->compression ? c->compression : 0;
@@ -843,7 +970,9 @@ add_likes(struct making *m, uint32_t i)
 				(CL_COL_HIDDEN | CL_COL_DROPPED)))
 				TRY(copy_column(m, like, &like->columns[c]));
 		for (uint32_t c = 0; c < like->n_checks; c++)
-			TRY(copy_check(m, like, like->checks[c]));
+			if (like->clause->constraints ||
+			    like->checks[c].not_null)
+				TRY(copy_check(m, like, like->checks[c]));
 		for (uint32_t c = 0; c < like->n_keys; c++)
 			TRY(like->keys[c].kind == SQL_CON_PRIMARY_KEY
 				? set_key(m, &like->keys[c], UINT32_MAX)
@@ -1004,6 +1133,11 @@ table_constraint(struct making *m, const struct sql_constraint *c)
 		return note_unique(m, c, NULL);
 	if (c->kind == SQL_CON_FOREIGN_KEY)
 		return add_foreign(m, c, NULL);
+	if (c->kind == SQL_CON_NOT_NULL)
+		return set_not_null_named(m, c->columns[0], c);
+	for (uint32_t i = 0; c->temporal == 'p' && i < c->n_columns; i++)
+		TRY(set_not_null_named(
+		    m, c->columns[i], &(struct sql_constraint){0}));
 	/* It is added to the new table, in the same transaction. */
 	if (c->kind == SQL_CON_EXCLUDE)
 		return cl_id_is_temp(m->t->schema)
@@ -1097,7 +1231,8 @@ describe(struct making *m)
 	m->generated = NEW_N(m->a, const struct sql_expr *, room);
 	m->uniques = NEW_N(m->a, struct unique, constraints + 1);
 	m->foreigns = NEW_N(m->a, struct gw_foreign_def, constraints + 1);
-	m->checks = NEW_N(m->a, const struct sql_constraint *, constraints + 1);
+	m->checks = NEW_N(
+	    m->a, const struct sql_constraint *, constraints + CL_COLUMNS_MAX);
 	m->t->foreigns = m->foreigns;
 	m->t->name = str_c(ct->table.name);
 	m->t->open = ct->open && (series || ct->n_columns);
@@ -1126,7 +1261,9 @@ describe(struct making *m)
 		    "a nondeterministic collation in the series key");
 	if (series)
 		TRY(make_series(m));
+	move_not_null_of_virtual(m);
 	TRY(make_checks(m));
+	TRY(name_not_nulls(m));
 	for (uint32_t i = 0; i < ct->options.n; i++)
 		TRY(read_option(m, &ct->options.items[i]));
 	/* Also where it names the whole key. */

@@ -238,8 +238,9 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
 	TRY(open_inserter(p, table, &inserter));
 	sql_insert_in_domains(inserter);
 	t = cl_catalog_table(gw_txn_catalog(p->session), table);
-	e = t && t->query && p->env.postgres_17 ? run_qualified(p, q, inserter)
-						: run_query(p, q, inserter);
+	e = t && t->query && p->env.postgres >= 17
+		? run_qualified(p, q, inserter)
+		: run_query(p, q, inserter);
 	TRY(check_not_dropped(p, table));
 	TRY(e);
 	TRY(sql_insert_end(inserter, rows));

@@ -47,7 +47,7 @@ name_free(struct arena *a, const struct cl_type *t, struct str name)
 static struct str
 storable_name(const struct gw_portal *p, const char *name)
 {
-	return p->env.postgres_17 &&
+	return p->env.postgres >= 17 &&
 		       gw_has_level(&p->stmt, CL_FEATURE_NAMED_NOT_NULL)
 		   ? str_c(name)
 		   : STR_NONE;
@@ -83,8 +83,8 @@ define_check(struct gw_portal *p, const struct cl_type *t,
 		    "check constraints for domains cannot be marked NO "
 		    "INHERIT");
 	out->name = c->name ? str_c(c->name)
-			    : gw_checks_name(
-				  a, t->checks, t->n_checks, t->name, STR_NONE);
+			    : gw_checks_name(a, t->checks, t->n_checks, t->name,
+				  STR_NONE, &(struct cl_check){0});
 	TRY(name_free(a, t, out->name));
 	return sql_check_define(a, &p->env, sql_domain_table(a, &t->base),
 	    c->expr, &out->condition, &column);

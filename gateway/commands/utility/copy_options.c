@@ -17,13 +17,14 @@ enum option {
 	DEFAULT_TEXT,
 	ON_ERROR,
 	LOG_VERBOSITY,
+	REJECT_LIMIT,
 	N_OPTIONS
 };
 
 static const char *const option_names[N_OPTIONS] = {"format", "freeze",
     "delimiter", "null", "header", "quote", "escape", "force_quote",
     "force_not_null", "force_null", "encoding", "default", "on_error",
-    "log_verbosity"};
+    "log_verbosity", "reject_limit"};
 
 struct reading {
 	struct arena *a;
@@ -105,6 +106,31 @@ read_choice(const struct reading *r, enum option which, const char *keyword,
 }
 
 static struct err *
+read_verbosity(const struct reading *r)
+{
+	r->format->silent = strcasecmp(r->text[LOG_VERBOSITY], "silent") == 0;
+	return r->format->silent
+		   ? NULL
+		   : read_choice(r, LOG_VERBOSITY, "LOG_VERBOSITY", "default",
+			 "verbose", &r->format->reports_skipped);
+}
+
+static struct err *
+read_reject_limit(const struct reading *r)
+{
+	struct val limit;
+
+	TRY(ex_in(r->a, &ex_env_default, EX_INT8, -1,
+	    str_c(r->text[REJECT_LIMIT]), &limit));
+	r->format->reject_limit = limit.u.i;
+	return limit.u.i > 0
+		   ? NULL
+		   : ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
+			 "REJECT_LIMIT (%lld) must be greater than zero",
+			 (long long)limit.u.i);
+}
+
+static struct err *
 read_option(struct reading *r, enum option which, const struct sql_option *o)
 {
 	bool ignored;
@@ -128,8 +154,9 @@ read_option(struct reading *r, enum option which, const struct sql_option *o)
 		return read_choice(r, which, "ON_ERROR", "stop", "ignore",
 		    &r->format->skips_bad_rows);
 	if (which == LOG_VERBOSITY)
-		return read_choice(r, which, "LOG_VERBOSITY", "default",
-		    "verbose", &r->format->reports_skipped);
+		return read_verbosity(r);
+	if (which == REJECT_LIMIT)
+		return read_reject_limit(r);
 	if (which != ENCODING)
 		return NULL;
 	r->format->charset = ex_charset_find(str_c(r->text[which]));
@@ -297,7 +324,7 @@ read_force(const struct reading *r, const struct force *f, const bool **out)
 	if (!r->out->csv)
 		return ERR(r->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "COPY %s available only in CSV mode", f->words);
-	if (f->from && !r->copy->from && r->format->postgres_17)
+	if (f->from && !r->copy->from && r->format->postgres >= 17)
 		return ERR(r->a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "COPY %s cannot be used with COPY TO", f->keyword);
 	if (r->copy->from != f->from)
@@ -333,6 +360,9 @@ gw_copy_options(struct arena *a, const struct sql_copy *copy,
 	out->opts = (struct wire_copy_opts){0};
 	for (uint32_t i = 0; i < copy->options.n; i++)
 		TRY(note_option(&r, &copy->options.items[i]));
+	if (out->reject_limit && !out->skips_bad_rows)
+		return invalid(&r,
+		    "COPY REJECT_LIMIT requires ON_ERROR to be set to IGNORE");
 	/* Binary values are in the client's encoding, as in any message. */
 	if (out->opts.binary)
 		out->charset = client;

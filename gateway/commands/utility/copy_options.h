@@ -10,9 +10,11 @@ struct gw_copy_format {
 	struct wire_copy_opts opts;
 	/* In: the client's encoding. Out: that of the data. */
 	const struct ex_charset *charset;
-	bool postgres_17;     /* in: the version that the session sees */
+	uint32_t postgres;    /* in: the version that the session sees */
 	bool skips_bad_rows;  /* ON_ERROR ignore */
 	bool reports_skipped; /* LOG_VERBOSITY verbose */
+	bool silent;          /* LOG_VERBOSITY silent */
+	int64_t reject_limit; /* 0: none */
 };
 
 /* The columns that a COPY reads or writes. */

@@ -65,7 +65,7 @@ analyze(struct gw_portal *p, uint32_t oid, struct sql_vacuum_columns columns)
 	    str_c(gw_session_show(p->session, a, "default_statistics_target")),
 	    &target);
 	job.how.target = (uint32_t)target;
-	job.partitions = owns_tree(p, a, &o->u.table);
+	job.partitions = !columns.only && owns_tree(p, a, &o->u.table);
 	e = gw_analyze(&p->stmt, a, &o->u.table, &job);
 	if (err_is(e, ERRCODE_QUERY_CANCELED))
 		return e;
@@ -114,7 +114,7 @@ gw_util_analyze_all(struct gw_portal *p)
 		    gw_may_maintain(p, t) &&
 		    !(parent && (!p->stmt.as_role || owns_tree(p, a, parent))))
 			TRY(analyze(p, cl_table_oid(t),
-			    (struct sql_vacuum_columns){NULL, 0}));
+			    (struct sql_vacuum_columns){0}));
 	}
 	return NULL;
 }

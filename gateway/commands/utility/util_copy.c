@@ -263,6 +263,12 @@ try_field(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 	if (!*skips)
 		return e;
 	c->progress->skipped++;
+	if (c->format.reject_limit &&
+	    c->progress->skipped > (uint64_t)c->format.reject_limit)
+		return ERR(c->line, ERRCODE_INVALID_TEXT_REPRESENTATION,
+		    "skipped more than REJECT_LIMIT (%lld) rows due to data "
+		    "type incompatibility",
+		    (long long)c->format.reject_limit);
 	if (!c->format.reports_skipped)
 		return NULL;
 	e = ERR(c->line, ERRCODE_SUCCESSFUL_COMPLETION,
@@ -390,7 +396,7 @@ copy_columns(struct copy_from *c)
 		names[i] = arena_cstr(c->p->arena, c->cols[i]->name);
 	}
 	c->format.charset = gw_session_charset(c->s);
-	c->format.postgres_17 = c->p->env.postgres_17;
+	c->format.postgres = c->p->env.postgres;
 	return gw_copy_options(c->p->arena, c->copy,
 	    &(struct gw_copy_columns){c->table, names, c->n}, &c->format);
 }
@@ -481,7 +487,7 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 	e = insert_input(&c, &rows);
 	gw_layout_leave(s);
 	TRY(gw_direct_copy_end(c.direct, e));
-	if (progress->skipped)
+	if (progress->skipped && !c.format.silent)
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 		    "%llu %s skipped due to data type incompatibility",
 		    (unsigned long long)progress->skipped,
@@ -700,7 +706,7 @@ copy_out(struct gw_session *s, struct gw_portal *p, const struct sql_copy *copy,
 	cols.names = NEW_N(p->arena, const char *, cols.n + 1);
 	for (uint32_t i = 0; i < cols.n; i++)
 		cols.names[i] = in->plan->columns[i].name;
-	c.format.postgres_17 = p->env.postgres_17;
+	c.format.postgres = p->env.postgres;
 	TRY(gw_copy_options(p->arena, copy, &cols, &c.format));
 	TRY(gw_settings_check_charset(
 	    gw_session_settings(s), p->arena, c.format.charset));

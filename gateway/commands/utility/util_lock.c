@@ -46,10 +46,10 @@ may_lock(struct gw_portal *p, const struct cl_object *o, uint32_t role)
 	uint32_t any = CL_UPDATE | CL_DELETE | CL_TRUNCATE;
 
 	if (mode == CL_ROW_EXCLUSIVE ||
-	    (mode < CL_ROW_EXCLUSIVE && p->env.postgres_17))
+	    (mode < CL_ROW_EXCLUSIVE && p->env.postgres >= 17))
 		any |= CL_INSERT;
 	if (mode == CL_ACCESS_SHARE)
-		any = CL_SELECT | (p->env.postgres_17 ? any : 0);
+		any = CL_SELECT | (p->env.postgres >= 17 ? any : 0);
 	any |= CL_MAINTAIN;
 	return cl_require(p->arena, p->env.catalog, role, o->kind, o->id, any);
 }

@@ -284,7 +284,8 @@ process(struct gw_portal *p, const struct cl_table *t, const char *verb,
 	*renamed = by_name && is_renamed(p, t);
 	if (*renamed)
 		return gw_partition_refresh(p, cl_table_oid(t), &t);
-	if (!why_not)
+	/* A partitioned table has no rows of its own. */
+	if (!why_not && !(columns->only && t->partitioning.strategy))
 		TRY(full && !t->series.window_us ? rewrite_tree(p, t, &why_not)
 						 : refresh(p->session, p, t));
 	if (!why_not) {
@@ -292,7 +293,7 @@ process(struct gw_portal *p, const struct cl_table *t, const char *verb,
 		const struct cl_table **all =
 		    sql_part_tables(p->arena, p->env.catalog, t, &n);
 
-		for (uint32_t i = 0; i < n; i++)
+		for (uint32_t i = 0; i < (columns->only ? 1 : n); i++)
 			count_vacuum(p, all[i], full);
 		return analyzes(p) ? gw_util_analyze(p, t, columns) : NULL;
 	}
@@ -322,7 +323,7 @@ process_named(struct gw_portal *p, uint32_t i, bool full, bool *renamed)
 		skip(p, name,
 		    arena_printf(p->arena,
 			"cannot %s non-tables or special system tables", verb));
-	else if (!gw_may_maintain(p, &o->u.table) && p->env.postgres_17)
+	else if (!gw_may_maintain(p, &o->u.table) && p->env.postgres >= 17)
 		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
 		    "permission denied to %s \"%s\", skipping it", verb, name);
 	else if (!gw_may_maintain(p, &o->u.table))

@@ -6,6 +6,7 @@
 #include "expr/search/analyzer.h"
 #include "expr/search/search.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/system/describing.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/functions/definitions.h"
@@ -224,7 +225,8 @@ put_index(const struct sql_print *p, struct buf *b, const struct cl_table *t,
 	struct str predicate;
 
 	buf_printf(b, "CREATE %sINDEX %s ON %s%s USING %s (",
-	    x->unique ? "UNIQUE " : "", sql_print_ident(p->arena, x->name),
+	    x->unique || x->temporal ? "UNIQUE " : "",
+	    sql_print_ident(p->arena, x->name),
 	    t->partitioning.strategy ? "ONLY " : "",
 	    p->pretty ? relation_name(p, t)
 		      : gw_qualified_name(
@@ -309,10 +311,14 @@ put_key_constraint(
 
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		ids[i] = x->columns[i].column;
-	buf_str(b, x->primary              ? STR("PRIMARY KEY ")
+	buf_str(b, x->primary || x->temporal == 'p' ? STR("PRIMARY KEY ")
 		   : x->nulls_not_distinct ? STR("UNIQUE NULLS NOT DISTINCT ")
 					   : STR("UNIQUE "));
 	put_columns(b, t, ids, x->n_columns);
+	if (x->temporal) {
+		b->len--;
+		buf_str(b, STR(" WITHOUT OVERLAPS)"));
+	}
 	put_include(b, t, x);
 	put_deferral(b, x->deferrable, x->initially_deferred);
 }
@@ -358,6 +364,27 @@ put_exclusion(const struct sql_print *p, struct buf *b,
 	return NULL;
 }
 
+static struct str
+validity(bool validated, bool unenforced)
+{
+	return unenforced  ? STR(" NOT ENFORCED")
+	       : validated ? STR("")
+			   : STR(" NOT VALID");
+}
+
+static void
+put_foreign_columns(struct buf *b, const struct cl_foreign *k,
+    const struct cl_table *t, const uint32_t *ids)
+{
+	put_columns(b, t, ids, k->n_columns - k->period);
+	if (!k->period)
+		return;
+	b->len--;
+	buf_str(b, STR(", PERIOD "));
+	ex_put_ident(b, cl_table_column_id(t, ids[k->n_columns - 1])->name);
+	buf_u8(b, ')');
+}
+
 void
 gw_put_foreign_key(
     const struct sql_print *p, struct buf *b, const struct cl_foreign *k)
@@ -370,9 +397,9 @@ gw_put_foreign_key(
 	if (!child || !parent)
 		return;
 	buf_str(b, STR("FOREIGN KEY "));
-	put_columns(b, child, k->columns, k->n_columns);
+	put_foreign_columns(b, k, child, k->columns);
 	buf_printf(b, " REFERENCES %s", relation_name(p, parent));
-	put_columns(b, parent, k->refs, k->n_columns);
+	put_foreign_columns(b, k, parent, k->refs);
 	if (k->full)
 		buf_str(b, STR(" MATCH FULL"));
 	if (k->on_update)
@@ -384,8 +411,7 @@ gw_put_foreign_key(
 		put_columns(b, child, k->set, k->n_set);
 	}
 	put_deferral(b, k->deferrable, k->initially_deferred);
-	if (!k->validated)
-		buf_str(b, STR(" NOT VALID"));
+	buf_str(b, validity(k->validated, k->unenforced));
 }
 
 const char *
@@ -411,24 +437,43 @@ gw_check_condition(const struct sql_print *p, const struct cl_object *owner,
 	    check, out);
 }
 
+static struct err *
+put_check(const struct sql_print *p, struct buf *b, const struct cl_object *o,
+    const struct cl_check *check)
+{
+	struct str text;
+
+	if (check->not_null && p->env->postgres >= 18) {
+		buf_str(b, STR("NOT NULL "));
+		ex_put_ident(b, sql_not_null_column(p->arena, check));
+	} else {
+		TRY(gw_check_condition(p, o, check, &text));
+		buf_printf(b, "CHECK (%.*s)", STR_FMT(text));
+	}
+	buf_str(b, check->no_inherit ? STR(" NO INHERIT") : STR(""));
+	buf_str(b, validity(check->validated, check->unenforced));
+	return NULL;
+}
+
 DEFINITION_BODY(get_constraintdef)
 {
 	uint32_t oid = (uint32_t)args[0].u.i;
 	struct gw_caller call;
 	struct sql_print p = {ctx->arena, &call.env, n == 2 && args[1].u.b};
+	const struct gw_not_null *not_null;
 	const struct cl_check *check;
 	const struct cl_object *o;
 	struct gw_class c;
-	struct str text;
 	struct buf b;
 
 	TRY(gw_caller_of(ctx, &call));
 	buf_init(&b, ctx->arena);
 	if ((check = sql_check_by_oid(call.catalog, oid, &o))) {
-		TRY(gw_check_condition(&p, o, check, &text));
-		buf_printf(&b, "CHECK (%.*s)%s%s", STR_FMT(text),
-		    check->no_inherit ? " NO INHERIT" : "",
-		    check->validated ? "" : " NOT VALID");
+		TRY(put_check(&p, &b, o, check));
+	} else if ((not_null = gw_table_not_null_by_oid(
+			ctx->arena, &call.env, oid, &c.table))) {
+		buf_str(&b, STR("NOT NULL "));
+		ex_put_ident(&b, not_null->column->name);
 	} else if (gw_not_null_by_oid(ctx->arena, &call.env, oid).len) {
 		buf_str(&b, STR("NOT NULL"));
 	} else if ((o = gw_foreign_by_oid(call.catalog, oid))) {
@@ -439,7 +484,7 @@ DEFINITION_BODY(get_constraintdef)
 	} else {
 		c = gw_class_of(
 		    ctx->arena, &call.env, sql_key_index(call.catalog, oid));
-		if (c.kind == 'i' && c.index->exclusion)
+		if (c.kind == 'i' && c.index->exclusion && !c.index->temporal)
 			TRY(put_exclusion(&p, &b, c.table, c.index));
 		else if (c.kind == 'i' && c.index->constraint)
 			put_key_constraint(&b, c.table, c.index);

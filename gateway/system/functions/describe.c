@@ -3,6 +3,7 @@
 #include "expr/fts/config.h"
 #include "expr/scalar/reg.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/system/describing.h"
 #include "gateway/system/functions/regclass.h"
 #include "gateway/system/objects.h"
@@ -79,8 +80,12 @@ constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
 	const struct cl_check *check = sql_check_by_oid(env->catalog, oid, &o);
 	struct str not_null = gw_not_null_by_oid(a, env, oid);
 	const struct cl_table *t;
+	const struct gw_not_null *of_column =
+	    gw_table_not_null_by_oid(a, env, oid, &t);
 	struct gw_pg_class c;
 
+	if (of_column)
+		return constraint_on(a, env, of_column->name, cl_table_oid(t));
 	if (not_null.len)
 		return named(a, "constraint", not_null);
 	if (check)

@@ -1,6 +1,7 @@
 /* obj_description, col_description and shobj_description. */
 #include "cluster/catalog_kind.h"
 #include "gateway/largeobject/object.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/system/describing.h"
 #include "gateway/system/objects.h"
 #include "gateway/system/pg_catalog/triggers.h"
@@ -28,6 +29,7 @@ of_constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
 	uint32_t index = sql_key_index(env->catalog, oid);
 	struct gw_class c = gw_class_of(a, env, index);
 	const struct cl_object *owner;
+	const struct gw_not_null *not_null;
 	const struct cl_check *check;
 
 	if (c.kind == 'i')
@@ -36,6 +38,8 @@ of_constraint(struct arena *a, const struct sql_env *env, uint32_t oid)
 	owner = cl_find(env->catalog, CL_TRIGGER, oid - 1);
 	if (owner && gw_trigger_constraint_oid(&owner->u.trigger) == oid)
 		return owner->u.trigger.constraint_comment;
+	if ((not_null = gw_table_not_null_by_oid(a, env, oid, &c.table)))
+		return not_null->comment;
 	check = sql_check_by_oid(env->catalog, oid, &owner);
 	return check ? check->comment
 		     : comment_of(gw_foreign_by_oid(env->catalog, oid));

@@ -1,11 +1,15 @@
-/* has_*_privilege and pg_has_role. */
+/* has_*_privilege, pg_has_role and pg_get_acl. */
 #include <strings.h>
 
+#include "cluster/catalog_kind.h"
 #include "cluster/roles.h"
 #include "expr/agg/agg.h"
 #include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
+#include "gateway/largeobject/object.h"
 #include "gateway/system/acl.h"
+#include "gateway/system/address.h"
+#include "gateway/system/caller.h"
 #include "sql/access/member.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/system_row.h"
@@ -89,7 +93,7 @@ find_class(struct inquiry *q, struct gw_class *c, struct cl_securable *s)
 	*s = gw_class_securable(q->ctx->arena, &q->call.env, c);
 	q->rights = cl_securable_rights(s, q->role);
 	if (cl_acl_applies(&s->context, q->role, s->context.owner) &&
-	    (!q->call.env.postgres_17 ||
+	    (q->call.env.postgres < 17 ||
 		cl_acl_owner_maintains(s->stored, s->context.owner)))
 		q->rights |= CL_MAINTAIN;
 	return NULL;
@@ -112,6 +116,30 @@ find_any_column(struct inquiry *q)
 
 	TRY(find_class(q, &c, &s));
 	q->rights |= cl_any_column_rights(&s, q->role);
+	return NULL;
+}
+
+static struct err *
+look_up_large_object(
+    const struct ex_ctx *ctx, struct val oid, struct gw_large_object *out)
+{
+	struct gw_session *s;
+
+	TRY(gw_running_session(ctx, &s));
+	return gw_lo_look_up(s, ctx->arena, (uint32_t)oid.u.i, out);
+}
+
+static struct err *
+find_large_object(struct inquiry *q)
+{
+	struct gw_large_object o = {0};
+
+	TRY(look_up_large_object(q->ctx, *q->object, &o));
+	TRY(gw_caller_of(q->ctx, &q->call));
+	q->exists = o.oid != 0;
+	q->rights = cl_acl_rights(&(struct cl_acl_context){q->call.catalog,
+				      q->call.env.database, o.owner},
+	    &o.acl, q->role);
 	return NULL;
 }
 
@@ -395,6 +423,8 @@ has_privilege(const struct ex_ctx *ctx, const struct kind *k,
 		    "role \"%.*s\" does not exist", STR_FMT(args[0].u.s));
 	q.role = role ? role->id : CL_PUBLIC;
 	TRY(k->find(&q));
+	role =
+	    cl_find(q.call.catalog, CL_ROLE, q.role); /* it may have yielded */
 	TRY(has_any(&q, k, role ? &role->u.role : NULL, args[n - 1].u.s, &has));
 	if (q.exists)
 		ex_set_bool(out, has);
@@ -422,9 +452,47 @@ KIND(of_tablespace, find_tablespace, 1, ",CREATE,")
 KIND(of_server, find_server, 1, ",USAGE,")
 KIND(of_wrapper, find_wrapper, 1, ",USAGE,")
 KIND(of_parameter, find_parameter, 1, ",SET,ALTER SYSTEM,")
+KIND(of_large_object, find_large_object, 1, ",SELECT,UPDATE,")
+
+/* The default ACL is NULL, as in the catalogs. */
+BODY(get_acl)
+{
+	const uint32_t catalog = (uint32_t)args[0].u.i,
+		       oid = (uint32_t)args[1].u.i;
+	struct gw_large_object large = {0};
+	struct str stored = STR_NONE;
+	const struct cl_object *o;
+	struct gw_caller call;
+
+	UNUSED(n);
+	if (catalog == SQL_PG_LARGEOBJECT ||
+	    catalog == SQL_PG_LARGEOBJECT_METADATA)
+		TRY(look_up_large_object(ctx, args[1], &large));
+	TRY(gw_caller_of(ctx, &call));
+	if (large.has_acl)
+		return gw_acl_array(ctx->arena, &call.env, &large.acl, out);
+	if (catalog == GW_PG_CLASS && args[2].u.i) {
+		struct gw_class c = gw_class_of(ctx->arena, &call.env, oid);
+		const struct cl_column *column =
+		    c.kind ? gw_class_column(&c, args[2].u.i) : NULL;
+
+		stored = column ? column->acl : STR_NONE;
+	} else if ((o = gw_address_owner(call.catalog, catalog, oid)) &&
+		   cl_kinds[o->kind].catalog == catalog &&
+		   cl_kinds[o->kind].acl_kind &&
+		   gw_address_find(ctx->arena, &call.env, catalog, oid, 0) &&
+		   (catalog != GW_PG_CLASS || cl_object_oid(o) == oid)) {
+		stored = cl_object_acl(o);
+	}
+	if (cl_acl_is_default(stored))
+		return NULL;
+	large.acl = cl_acl_decode(ctx->arena, stored);
+	return gw_acl_array(ctx->arena, &call.env, &large.acl, out);
+}
 
 #define HAS(id, name, body, ...)                                               \
 	FN_STABLE(id, name, body, EX_BOOL, __VA_ARGS__, EX_TEXT)
+#define READS(...) FN_STABLE_IS(EX_RUNS_STATEMENTS, __VA_ARGS__)
 /* The role by name, by OID or left out, and the object by name or by OID. */
 #define FORMS(id, name, body, text)                                            \
 	HAS(id, name, body, EX_NAME, text),                                    \
@@ -461,5 +529,13 @@ static const struct ex_func funcs[] = {
     HAS(6205, "has_parameter_privilege", of_parameter, EX_NAME, EX_TEXT),
     HAS(6206, "has_parameter_privilege", of_parameter, EX_OID, EX_TEXT),
     HAS(6207, "has_parameter_privilege", of_parameter, EX_TEXT),
+    READS(6348, "has_largeobject_privilege", of_large_object, EX_BOOL, EX_NAME,
+	EX_OID, EX_TEXT),
+    READS(6349, "has_largeobject_privilege", of_large_object, EX_BOOL, EX_OID,
+	EX_TEXT),
+    READS(6350, "has_largeobject_privilege", of_large_object, EX_BOOL, EX_OID,
+	EX_OID, EX_TEXT),
+    READS(
+	6385, "pg_get_acl", get_acl, EX_ACLITEM_ARRAY, EX_OID, EX_OID, EX_INT4),
 };
 GW_FUNCTIONS(privileges);

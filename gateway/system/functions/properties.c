@@ -273,7 +273,8 @@ SET_OPEN(get_keywords)
 	TRY(gw_caller_of(ctx, &call));
 	*state = gw_row_list_new(ctx->arena, 5);
 	for (int i = 0;
-	     (word = sql_pg_keyword(i, call.env.postgres_17, &category)); i++) {
+	     (word = sql_pg_keyword(i, call.env.postgres >= 17, &category));
+	     i++) {
 		bool bare = is_bare_label(ctx->arena, word);
 
 		gw_row_list_add(ctx->arena, *state,

@@ -72,7 +72,7 @@ walk_classes(const struct walk *w, const char *key)
 			TRY(visit_object(w, o));
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
 		if (s->schema && gw_wants_schema(f, s->schema) &&
-		    gw_system_as(s, f->env->postgres_17) &&
+		    gw_system_as(s, f->env->postgres) &&
 		    (!f->key || str_eq(name, str_c(s->def->name))))
 			TRY(visit(
 			    w, gw_class_of(f->arena, f->env, s->def->oid)));

@@ -1,6 +1,7 @@
 /* information_schema: columns, attributes, domains and their types. */
 #include "cluster/catalog_link.h"
 #include "expr/text/collation.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/information_schema/standard.h"
 #include "gateway/system/information_schema/standard_types.h"
@@ -201,7 +202,9 @@ emit_column(struct gw_fill *f, const struct gw_class *c,
 				      : "column_default",
 		    c->table, column));
 	gw_set_yes(f, "is_nullable",
-	    !((column->flags | base->flags) & CL_COL_NOT_NULL));
+	    !((column->flags | base->flags) & CL_COL_NOT_NULL) &&
+		!(f->env->postgres >= 18 && c->table &&
+		    gw_has_not_null(f->scratch, c->table, column)));
 	set_type(f, udt_columns, declared_type(base), base->typmod,
 	    column->collation);
 	if (o)

@@ -1,5 +1,6 @@
 /* information_schema: constraints. A NOT NULL column counts as a check. */
 #include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/information_schema/standard.h"
 #include "sql/bind/standard_domain.h"
@@ -30,7 +31,8 @@ each_key(struct gw_fill *f, const struct gw_class *c, constraint_fn *fn)
 		TRY(fn(f, &(struct constraint){c, t->pkey_name,
 			      .key = gw_key_as_index(f->arena, t)}));
 	for (size_t at = 0; (x = cl_index_each(f->catalog, t->id, &at));)
-		if (x->constraint && x->name.len && !x->exclusion)
+		if (x->constraint && x->name.len &&
+		    (!x->exclusion || x->temporal))
 			TRY(fn(f, &(struct constraint){c, x->name, .key = x}));
 	for (size_t at = 0; (k = cl_foreign_of(f->catalog, t->id, &at));)
 		TRY(fn(f, &(struct constraint){c, k->name, .foreign = k}));
@@ -38,13 +40,32 @@ each_key(struct gw_fill *f, const struct gw_class *c, constraint_fn *fn)
 }
 
 static struct err *
+each_not_null(struct gw_fill *f, const struct gw_class *c, constraint_fn *fn)
+{
+	struct arena *a = arena_new(f->arena, "not null");
+	const struct gw_not_nulls all =
+	    gw_not_nulls_of(a, f->catalog, c->table);
+
+	for (const struct gw_not_null *x = all.items; x < all.items + all.n;
+	     x++)
+		TRY(fn(f,
+		    &(struct constraint){c, x->name, .not_null = x->column}));
+	arena_free(a);
+	return NULL;
+}
+
+static struct err *
 each_check(struct gw_fill *f, const struct gw_class *c, constraint_fn *fn)
 {
 	const struct cl_table *t = c->table;
+	const bool named = t && f->env->postgres >= 18;
 
 	for (uint32_t i = 0; t && i < t->n_checks; i++)
-		TRY(fn(f, &(struct constraint){
-			      c, t->checks[i].name, .check = &t->checks[i]}));
+		if (!named || !t->checks[i].not_null)
+			TRY(fn(f, &(struct constraint){c, t->checks[i].name,
+				      .check = &t->checks[i]}));
+	if (named)
+		return each_not_null(f, c, fn);
 	for (uint32_t i = 0; t && i < t->n_columns; i++) {
 		const struct cl_column *column = &t->columns[i];
 		const char *name;
@@ -74,19 +95,24 @@ set_names(
 static struct err *
 emit_constraint(struct gw_fill *f, const struct constraint *k)
 {
+	const bool primary =
+	    k->key && (k->key->primary || k->key->temporal == 'p');
+
 	set_names(f, k, k->of->table);
 	gw_set_text(f, "constraint_type",
-	    k->foreign        ? "FOREIGN KEY"
-	    : !k->key         ? "CHECK"
-	    : k->key->primary ? "PRIMARY KEY"
-			      : "UNIQUE");
+	    k->foreign ? "FOREIGN KEY"
+	    : !k->key  ? "CHECK"
+	    : primary  ? "PRIMARY KEY"
+		       : "UNIQUE");
 	gw_set_yes(f, "is_deferrable",
 	    k->key ? k->key->deferrable : k->foreign && k->foreign->deferrable);
 	gw_set_yes(f, "initially_deferred",
 	    k->key ? k->key->initially_deferred
 		   : k->foreign && k->foreign->initially_deferred);
-	gw_set_yes(f, "enforced", true);
-	if (k->key && !k->key->primary)
+	gw_set_yes(f, "enforced",
+	    k->check ? !k->check->unenforced
+		     : !k->foreign || !k->foreign->unenforced);
+	if (k->key && !primary)
 		gw_set_yes(f, "nulls_distinct", !k->key->nulls_not_distinct);
 	return gw_emit(f);
 }
@@ -239,7 +265,7 @@ emit_used_column(struct gw_fill *f, const struct constraint *k)
 	struct sql_column_use *uses = NULL;
 	uint32_t n = k->key       ? k->key->n_columns
 		     : k->foreign ? k->foreign->n_columns
-				  : 0;
+				  : k->not_null && f->env->postgres >= 18;
 
 	if (t && k->check)
 		TRY(sql_expression_usage(
@@ -247,9 +273,10 @@ emit_used_column(struct gw_fill *f, const struct constraint *k)
 	for (uint32_t i = 0; t && i < n; i++) {
 		set_names(f, k, t);
 		set_column(f, t,
-		    uses     ? uses[i].column
-		    : k->key ? k->key->columns[i].column
-			     : k->foreign->refs[i]);
+		    uses         ? uses[i].column
+		    : k->key     ? k->key->columns[i].column
+		    : k->foreign ? k->foreign->refs[i]
+				 : k->not_null->id);
 		TRY(gw_emit(f));
 	}
 	return NULL;
@@ -284,7 +311,7 @@ emit_check(struct gw_fill *f, const struct constraint *k)
 	} else if (gw_wants(f, "check_clause")) {
 		TRY(gw_check_condition(&p, k->of->object, k->check, &text));
 		gw_set_text(f, "check_clause",
-		    f->env->postgres_17
+		    f->env->postgres >= 17
 			? arena_cstr(f->scratch, text)
 			: arena_printf(f->scratch, "(%.*s)%s%s", STR_FMT(text),
 			      k->check->no_inherit ? " NO INHERIT" : "",

@@ -113,7 +113,7 @@ gw_class_by_oid(
     const struct sql_env *env, uint32_t oid, struct gw_pg_class *out)
 {
 	const struct gw_system *s =
-	    gw_system_as(gw_system_by_oid(oid), env->postgres_17);
+	    gw_system_as(gw_system_by_oid(oid), env->postgres);
 	uint32_t table = sql_pkey_table(oid);
 	const struct cl_object *o = cl_find(env->catalog, CL_TYPE, oid);
 	struct gw_pg_class c;
@@ -204,7 +204,7 @@ gw_each_class(struct gw_fill *f, const char *key, gw_class_visit *visit)
 	list = named ? gw_with_name(f, name) : gw_in_database(f);
 	TRY(gw_each_class_in(f, &list, visit));
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
-		if ((s = gw_system_as(s, f->env->postgres_17)) &&
+		if ((s = gw_system_as(s, f->env->postgres)) &&
 		    system_class(s, &c) && gw_wants_schema(f, c.schema) &&
 		    (!named || str_eq(name, c.name)))
 			TRY(visit(f, &c));

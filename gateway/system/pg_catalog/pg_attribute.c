@@ -4,6 +4,8 @@
 #include "cluster/hierarchy.h"
 #include "expr/array/array.h"
 #include "expr/table_missing.h"
+#include "gateway/schema/not_null.h"
+#include "gateway/schema/version.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/pg_catalog/class.h"
@@ -73,11 +75,14 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 			  "........pg.dropped.%lld........", (long long)attnum))
 		    : c->name);
 	/* PostgreSQL 17 has NULL for the default. */
-	if (!f->system->is_17 || (c->statistics && !dropped))
+	if (f->system->version < 17 || (c->statistics && !dropped))
 		gw_set_int(f, "attstattarget",
 		    dropped || attnum < 0 ? 0 : (int64_t)c->statistics - 1);
 	set_type(f, c);
-	gw_set_bool(f, "attnotnull", !dropped && c->flags & CL_COL_NOT_NULL);
+	gw_set_bool(f, "attnotnull",
+	    !dropped &&
+		(t && f->env->postgres >= 18 ? gw_has_not_null(f->scratch, t, c)
+					     : c->flags & CL_COL_NOT_NULL));
 	gw_set_bool(f, "atthasdef", gw_has_default(c));
 	if (t && !t->partitioning.strategy && !dropped && c->missing.len)
 		TRY(set_missing(f, t, c));
@@ -85,7 +90,7 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 		gw_set_char(
 		    f, "attidentity", identity & CL_COL_ALWAYS ? 'a' : 'd');
 	if (!dropped && c->generated)
-		gw_set_char(f, "attgenerated", 's');
+		gw_set_char(f, "attgenerated", c->is_virtual ? 'v' : 's');
 	gw_set_bool(f, "attisdropped", dropped);
 	gw_set_bool(
 	    f, "attislocal", !parents || (t->n_parents && !c->inherited));
@@ -101,6 +106,8 @@ emit_attribute(struct gw_fill *f, const struct cl_table *t, uint32_t oid,
 	if (t && gw_session_dumps(f->session))
 		gw_set_int(f, "atttypmod",
 		    gw_dump_typmod(f->scratch, f->catalog, t, c));
+	if (t && attnum == 1 && gw_session_dumps(f->session))
+		TRY(gw_check_table_version(f->arena, f->env, t));
 	return gw_emit(f);
 }
 

@@ -86,6 +86,10 @@ set_size(struct gw_fill *f, const struct gw_pg_class *c)
 static void
 describe_table(struct gw_fill *f, const struct cl_table *t)
 {
+	uint32_t n_checks = t->n_checks;
+
+	for (uint32_t i = 0; f->env->postgres >= 18 && i < t->n_checks; i++)
+		n_checks -= t->checks[i].not_null;
 	if (gw_wants(f, "relhasindex"))
 		gw_set_bool(f, "relhasindex",
 		    cl_table_has_key(t) || gw_has_index(f->catalog, t->id));
@@ -94,7 +98,7 @@ describe_table(struct gw_fill *f, const struct cl_table *t)
 		gw_set_bool(f, "relhasrules", true);
 		gw_set_bool(f, "relispopulated", !t->unpopulated);
 	}
-	gw_set_int(f, "relchecks", t->n_checks);
+	gw_set_int(f, "relchecks", n_checks);
 	gw_set_bool(f, "relrowsecurity", t->row_security);
 	gw_set_bool(f, "relforcerowsecurity", t->force_row_security);
 	if (gw_wants(f, "relhastriggers") &&
@@ -246,10 +250,10 @@ emit_index(struct gw_fill *f, const struct gw_pg_class *c)
 	gw_set_int(f, "indrelid", cl_table_oid(c->table));
 	gw_set_int(f, "indnatts", gw_index_n_columns(c));
 	gw_set_int(f, "indnkeyatts", gw_index_n_keys(c));
-	gw_set_bool(f, "indisunique", !x || x->unique);
+	gw_set_bool(f, "indisunique", !x || x->unique || x->temporal);
 	gw_set_bool(f, "indisexclusion", x && x->exclusion);
 	gw_set_bool(f, "indnullsnotdistinct", x && x->nulls_not_distinct);
-	gw_set_bool(f, "indisprimary", !x || x->primary);
+	gw_set_bool(f, "indisprimary", !x || x->primary || x->temporal == 'p');
 	gw_set_bool(f, "indimmediate", !x || !x->deferrable);
 	gw_set_bool(f, "indisclustered", c->table->cluster_index == c->oid);
 	gw_set_bool(f, "indisvalid",

@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "expr/scalar/reg.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/partitions.h"
 #include "gateway/system/pg_catalog/triggers.h"
@@ -19,6 +20,7 @@ begin(struct gw_fill *f, uint32_t oid, struct str name, uint32_t schema,
 	gw_set_str(f, "conname", name);
 	gw_set_int(f, "connamespace", schema);
 	gw_set_char(f, "contype", kind);
+	gw_set_bool(f, "conenforced", true);
 	gw_set_bool(f, "convalidated", true);
 	gw_set_char(f, "confupdtype", ' ');
 	gw_set_char(f, "confdeltype", ' ');
@@ -68,10 +70,12 @@ emit_key(struct gw_fill *f, const struct gw_pg_class *c)
 		attnums[i] = gw_index_column(c, i).attnum;
 	begin(f, sql_key_oid(c->oid), c->name, c->schema,
 	    !x || x->primary ? 'p'
+	    : x->temporal    ? (char)x->temporal
 	    : x->exclusion   ? 'x'
 			     : 'u');
 	if (x && x->exclusion)
 		set_exclusion(f, x);
+	gw_set_bool(f, "conperiod", x && x->temporal);
 	gw_set_bool(f, "condeferrable", x && x->deferrable);
 	gw_set_bool(f, "condeferred", x && x->initially_deferred);
 	gw_set_int(f, "conrelid", cl_table_oid(c->table));
@@ -110,7 +114,10 @@ emit_checks(struct gw_fill *f, const struct cl_object *o, uint32_t schema,
 	for (uint32_t i = 0; i < n; i++) {
 		uint32_t *attnums = NULL, n_columns = 0;
 
+		if (checks[i].not_null && f->env->postgres >= 18)
+			continue;
 		begin(f, sql_check_oid(o, i), checks[i].name, schema, 'c');
+		gw_set_bool(f, "conenforced", !checks[i].unenforced);
 		gw_set_bool(f, "convalidated", checks[i].validated);
 		if (o->kind == CL_TABLE)
 			gw_set_int(f, "conrelid", cl_object_oid(o));
@@ -142,6 +149,32 @@ emit_of_domain(struct gw_fill *f, const struct cl_object *o)
 	begin(f, sql_part_oid(t->id, 0), name, t->schema, 'n');
 	gw_set_int(f, "contypid", sql_type_oid(o));
 	return gw_emit(f);
+}
+
+/* ---- NOT NULL ---- */
+
+static struct err *
+emit_not_nulls(struct gw_fill *f, const struct cl_table *t)
+{
+	struct arena *a = arena_new(f->arena, "not null");
+	const struct gw_not_nulls all = gw_not_nulls_of(a, f->catalog, t);
+
+	for (const struct gw_not_null *x = all.items; x < all.items + all.n;
+	     x++) {
+		begin(f, x->oid, x->name, t->schema, 'n');
+		gw_set_bool(
+		    f, "convalidated", !x->check || x->check->validated);
+		gw_set_int(f, "conrelid", cl_table_oid(t));
+		gw_set_bool(f, "conislocal", x->local);
+		gw_set_int(f, "coninhcount", x->n_parents);
+		gw_set_bool(
+		    f, "connoinherit", x->check && x->check->no_inherit);
+		gw_set_ints(
+		    f, "conkey", &(uint32_t){gw_attnum(t, x->column->id)}, 1);
+		TRY(gw_emit(f));
+	}
+	arena_free(a);
+	return NULL;
 }
 
 /* ---- foreign keys ---- */
@@ -204,7 +237,9 @@ emit_foreign(struct gw_fill *f, const struct cl_object *o)
 	begin(f, cl_object_oid(o), k->name, child->schema, 'f');
 	gw_set_bool(f, "condeferrable", k->deferrable);
 	gw_set_bool(f, "condeferred", k->initially_deferred);
+	gw_set_bool(f, "conenforced", !k->unenforced);
 	gw_set_bool(f, "convalidated", k->validated);
+	gw_set_bool(f, "conperiod", k->period);
 	gw_set_int(f, "conrelid", cl_table_oid(child));
 	gw_set_int(f, "conindid", gw_referenced_index(f->catalog, k));
 	gw_set_int(f, "confrelid", cl_table_oid(parent));
@@ -245,6 +280,8 @@ emit_of_class(struct gw_fill *f, const struct gw_pg_class *c)
 {
 	if (c->kind == 'i')
 		return emit_key(f, c);
+	if (c->table && f->env->postgres >= 18)
+		TRY(emit_not_nulls(f, c->table));
 	return c->table ? emit_checks(f, c->object, c->schema, c->table->checks,
 			      c->table->n_checks)
 			: NULL;

@@ -12,7 +12,7 @@
 static void
 set_locale(struct gw_fill *f, struct cl_locale l)
 {
-	if (l.provider == CL_PROVIDER_BUILTIN && !f->env->postgres_17)
+	if (l.provider == CL_PROVIDER_BUILTIN && f->env->postgres < 17)
 		l = (struct cl_locale){.collate = l.name, .ctype = l.name};
 	gw_set_char(f, "datlocprovider",
 	    l.provider == CL_PROVIDER_ICU       ? 'i'

@@ -208,7 +208,7 @@ of_need(void *arg, const struct cl_need *need)
 
 	if (!on || on->kind == CL_DATABASE || !x.oid || !is_wanted(l->f, x))
 		return;
-	if (need->flags & CL_NEED_MEMBER && l->env.postgres_17)
+	if (need->flags & CL_NEED_MEMBER && l->env.postgres >= 17)
 		for (enum cl_derived_type d = 0; d < CL_DERIVED_TYPES; d++)
 			if (sql_derived_type(l->o, d))
 				add(l,

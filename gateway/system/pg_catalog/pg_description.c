@@ -1,6 +1,7 @@
 /* pg_description and pg_shdescription. Built-in objects have no comments. */
 #include "cluster/catalog_kind.h"
 #include "gateway/largeobject/tables.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/session/context.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/triggers.h"
@@ -63,6 +64,12 @@ emit_of_class(struct gw_fill *f, const struct gw_pg_class *c)
 		if (!(c->columns[i].flags & (CL_COL_HIDDEN | CL_COL_DROPPED)))
 			TRY(emit_comment(f, GW_PG_CLASS, c->oid, attnum,
 			    c->columns[i].comment));
+		if (t && f->env->postgres >= 18 && c->columns[i].not_null.len &&
+		    cl_column_is_visible(&c->columns[i]))
+			TRY(emit_comment(f, GW_PG_CONSTRAINT,
+			    sql_not_null_oid(t, &c->columns[i], NULL), 0,
+			    gw_not_null_detail(
+				&c->columns[i], GW_NOT_NULL_COMMENT)));
 	}
 	return t ? emit_checks(f, c->object) : NULL;
 }

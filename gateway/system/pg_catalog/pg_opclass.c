@@ -98,7 +98,7 @@ emit_collation(struct gw_fill *f, struct map *seen, uint32_t number)
 	gw_set_int(f, "collnamespace", c.schema);
 	gw_set_int(f, "collowner", c.owner);
 	/* Clients of PostgreSQL 15 do not know the provider builtin. */
-	c.builtin &= f->env->postgres_17;
+	c.builtin &= f->env->postgres >= 17;
 	gw_set_char(f, "collprovider",
 	    !number     ? 'd'
 	    : c.icu     ? 'i'
@@ -143,15 +143,16 @@ fill_collation(struct gw_fill *f)
 			    f, seen, sql_collation_number(f->catalog, o->id)));
 	if (gw_key_name(f, "collname", &name))
 		return ex_collation_find(name, &number) &&
-			       (f->env->postgres_17 ||
-				   !ex_collation_is_recent(number))
+			       f->env->postgres >= ex_collation_version(number)
 			   ? emit_collation(f, seen, number)
 			   : NULL;
 	for (size_t i = 0; i < sizeof common / sizeof *common; i++)
 		if (ex_collation_find(str_c(common[i]), &number))
 			TRY(emit_collation(f, seen, number));
 	for (number = EX_COLLATION_PG_C_UTF8;
-	     f->env->postgres_17 && ex_collation_is_recent(number); number++)
+	     ex_collation_is_recent(number) &&
+	     f->env->postgres >= ex_collation_version(number);
+	     number++)
 		TRY(emit_collation(f, seen, number));
 	for (number = 0;
 	     cl_link_next_key(f->catalog, CL_LINK_COLLATION, &number);)

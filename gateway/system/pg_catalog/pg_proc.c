@@ -283,7 +283,11 @@ fill_cast(struct gw_fill *f)
 	for (uint32_t i = 0; (k = ex_cast_at(i)); i++) {
 		const struct ex_extension *x = ex_extension_of_cast(k);
 
-		if (!sql_member_schema(f->env, x))
+		if (!sql_member_schema(f->env, x) ||
+		    (ex_cast_is_recent(k) &&
+			(f->env->postgres < 18 ||
+			    cl_find_cast(
+				f->catalog, f->env->database, k->from, k->to))))
 			continue;
 		gw_set_int(
 		    f, "oid", (x ? EX_EXTENSION_CAST_BASE : CAST_FIRST) + i);

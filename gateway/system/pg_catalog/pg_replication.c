@@ -198,7 +198,7 @@ pg_subscription_row(struct gw_fill *f, const struct cl_object *o)
 	gw_set_int(f, "subowner", s->owner);
 	gw_set_bool(f, "subenabled", cl_subscription_runs(f->catalog, s));
 	gw_set_bool(f, "subbinary", s->binary);
-	if (f->system->is_17)
+	if (f->system->version >= 17)
 		gw_set_char(f, "substream", s->streaming ? 't' : 'f');
 	else
 		gw_set_bool(f, "substream", s->streaming);

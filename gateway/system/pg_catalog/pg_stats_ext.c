@@ -201,7 +201,7 @@ fill_definitions(struct gw_fill *f)
 		gw_set_str(f, "stxname", x.def->name);
 		gw_set_int(f, "stxnamespace", x.def->schema);
 		gw_set_int(f, "stxowner", x.def->owner);
-		if (!f->system->is_17 || x.def->target)
+		if (f->system->version < 17 || x.def->target)
 			gw_set_int(
 			    f, "stxstattarget", (int64_t)x.def->target - 1);
 		gw_set_ints(f, "stxkeys", attnums, x.n_columns);

@@ -35,6 +35,7 @@ fill_publications(struct gw_fill *f)
 		gw_set_bool(
 		    f, "pubtruncate", p->operations & CL_PUBLISH_TRUNCATE);
 		gw_set_bool(f, "pubviaroot", p->via_root);
+		gw_set_char(f, "pubgencols", p->generated ? 's' : 'n');
 		TRY(gw_emit(f));
 	}
 	return NULL;
@@ -204,7 +205,8 @@ describe_published(const struct ex_ctx *ctx, const struct cl_catalog *c,
 			t, cl_table_column_id(t, o->u.entry.columns[i])));
 	for (uint32_t i = 0; all_columns && !n_listed && i < t->n_columns; i++)
 		if (cl_table_column(t, t->columns[i].name) == &t->columns[i] &&
-		    !t->columns[i].generated)
+		    cl_column_is_published(
+			&t->columns[i], pub->u.publication.generated))
 			buf_printf(&numbers, " %u",
 			    cl_column_attnum(t, &t->columns[i]));
 	return numbers.len ? ex_in(ctx->arena, ctx->env, EX_INT2VECTOR, -1,

@@ -21,7 +21,7 @@ is_hidden(const struct gw_fill *f, uint32_t role)
 {
 	const struct cl_object *o;
 
-	if (f->env->postgres_17 || !cl_is_role_of_17(role))
+	if (f->env->postgres >= 17 || !cl_is_role_of_17(role))
 		return false;
 	for (size_t at = 0; (o = cl_each(f->catalog, CL_ROLE, &at));)
 		if (cl_role_membership(&o->u.role, role))
@@ -92,7 +92,7 @@ static struct err *
 check_dumped(const struct gw_fill *f, const struct cl_role *member,
     const struct cl_membership *m)
 {
-	if (f->env->postgres_17 ||
+	if (f->env->postgres >= 17 ||
 	    (!m->no_set &&
 		cl_membership_inherits(member, m) != member->noinherit) ||
 	    !gw_session_dumps_roles(f->session))
@@ -124,9 +124,10 @@ fill_members(struct gw_fill *f)
 			gw_set_int(f, "roleid", m->role);
 			gw_set_int(f, "member", o->id);
 			gw_set_int(f, "grantor",
-			    f->env->postgres_17 ? cl_membership_grantor(
-						      f->catalog, &o->u.role, m)
-						: m->grantor);
+			    f->env->postgres >= 17
+				? cl_membership_grantor(
+				      f->catalog, &o->u.role, m)
+				: m->grantor);
 			gw_set_bool(f, "admin_option", m->admin);
 			gw_set_bool(f, "inherit_option",
 			    cl_membership_inherits(&o->u.role, m));

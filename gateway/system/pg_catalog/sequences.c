@@ -64,6 +64,22 @@ SET_OPEN(sequence_state)
 	return NULL;
 }
 
+/* The row has NULLs for anything but a sequence that the role may read. */
+SET_OPEN(sequence_data)
+{
+	struct gw_seq_value v = {0};
+	struct err *e = state_of(ctx, args[0], CL_SELECT, &v);
+	struct val row[] = {val_int(EX_INT8, v.last), val_bool(v.called)};
+
+	UNUSED(n);
+	if (e && strncmp(e->sqlstate, "42", 2) != 0)
+		return e;
+	row[0].null = row[1].null = e != NULL;
+	*state = gw_row_list_new(ctx->arena, 2);
+	gw_row_list_add(ctx->arena, *state, row);
+	return NULL;
+}
+
 static const struct ex_func funcs[] = {
     FN_VOLATILE(
 	4032, "pg_sequence_last_value", last_value, EX_INT8, EX_REGCLASS),
@@ -71,6 +87,9 @@ static const struct ex_func funcs[] = {
 	 1471000, "skaidb.sequence_state", sequence_state, EX_RECORD, EX_OID),
 	FN_COLUMNS({"last_value", EX_INT8, -1}, {"log_cnt", EX_INT8, -1},
 	    {"is_called", EX_BOOL, -1})},
+    {GW_SET_FUNCTION(
+	 6427, "pg_get_sequence_data", sequence_data, EX_RECORD, EX_REGCLASS),
+	FN_COLUMNS({"last_value", EX_INT8, -1}, {"is_called", EX_BOOL, -1})},
 };
 GW_FUNCTIONS(sequences);
 

@@ -166,7 +166,7 @@ is_ignored(const struct sql_bind *b, const struct sql_insert *s,
 {
 	return col && s->overriding == SQL_OVERRIDING_USER &&
 	       (col->flags & IS_IDENTITY ||
-		   (b->env->postgres_17 && sql_part_identity(b, t, col)));
+		   (b->env->postgres >= 17 && sql_part_identity(b, t, col)));
 }
 
 /* A value on its way into a column; e NULL: DEFAULT. */

@@ -7,6 +7,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/domain_input.h"
 #include "sql/bind/modify/exact_cast.h"
+#include "sql/bind/modify/row_sides.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/system_column.h"
@@ -187,10 +188,14 @@ sql_bind_returning_over(struct sql_bind *b, struct sql_change *ch,
 {
 	struct sql_scope scope = {.query = q};
 	struct sql_ectx c = {.b = b, .scope = &scope, .clause = "RETURNING"};
+	const uint32_t n_items = q->items.n;
 
 	if (t->n == 0)
 		return NULL;
+	TRY(sql_add_row_sides(
+	    b, q, q->items.list[q->merge ? n_items - 1 : 0], t));
 	TRY(sql_bind_targets(&c, t, &ch->returning, &ch->n_returning));
+	q->items.n = n_items;
 	if (!ch->n_returning)
 		return err_at(ERR(b->arena, ERRCODE_SYNTAX_ERROR,
 				  "RETURNING must have at least one column"),

@@ -176,7 +176,7 @@ complete_row(struct sql_bind *b, const struct cl_table *t, struct expr **row)
 		if (!t->columns[i].generated ||
 		    !sql_column_visible(&t->columns[i]))
 			continue;
-		TRY(sql_generated_bind(
+		TRY(sql_generation_bind(
 		    b->arena, b->env, t, &t->columns[i], &e));
 		b->calls_routines |= sql_expr_any(e, sql_is_stored_call, NULL);
 		row[i] = reads_missing(e, row, t->n_columns)

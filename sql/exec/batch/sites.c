@@ -135,6 +135,9 @@ sql_sites_of_returning(struct sql_exec *x, const struct sql_change *ch)
 {
 	struct sql_sites *sites = NULL;
 
+	/* The held rows have only one side. */
+	if (x->plan->nested.n_slots && sql_returns_sides(ch))
+		return NULL;
 	for (uint32_t i = 0; i < ch->n_returning && may_have_sites(x, ch); i++)
 		sites = sql_sites_add(x, sites, ch->returning[i].expr);
 	return sites;

@@ -616,7 +616,7 @@ sql_ties_parents(const struct sql_exec *x, const struct sql_ties *ties,
 		for (uint32_t i = 0; i < n; i++) {
 			const struct sql_foreign *in = ties->up[k]->k;
 
-			if (in->equality || in->loose ||
+			if (in->equality || in->loose || in->f->period ||
 			    !parent_of(x, a, ties->up[k], es[i], &key))
 				return false;
 			if (!key.len || str_eq(key, last))

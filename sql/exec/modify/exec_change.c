@@ -1,5 +1,5 @@
-/* What INSERT, UPDATE and DELETE share: whole rows, their checks and errors,
- * and the rows kept for RETURNING. */
+/* What INSERT, UPDATE and DELETE share: whole rows, their checks and errors.
+ */
 #include "base/map.h"
 #include "base/spill.h"
 #include "base/utf8.h"
@@ -10,13 +10,12 @@
 #include "expr/record/record.h"
 #include "expr/table.h"
 #include "sql/access/need.h"
+#include "sql/bind/check.h"
 #include "sql/bind/new_refusal.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/fields.h"
 #include "sql/exec/modify/modify.h"
-#include "sql/exec/modify/system_values.h"
 #include "sql/exec/partition/route.h"
-#include "sql/exec/spill/store.h"
 
 /* PostgreSQL shows no more of a value in "Failing row contains". */
 #define SHOWN_MAX 64
@@ -121,7 +120,10 @@ sql_with_row(struct sql_exec *x, const struct cl_table *t,
 		buf_str(&b, names.len ? STR(", ") : STR(""));
 		buf_str(&names, names.len ? STR(", ") : STR(""));
 		buf_str(&names, c->name);
-		show_value(&b, x->env, vals[i]);
+		if (c->is_virtual)
+			buf_str(&b, STR("virtual"));
+		else
+			show_value(&b, x->env, vals[i]);
 	}
 	if (all)
 		err_detail(e, "Failing row contains (%s).", buf_cstr(&b));
@@ -149,10 +151,17 @@ static struct err *
 check_error(struct sql_exec *x, const struct cl_table *t,
     const struct cl_check *check, const struct val *vals)
 {
-	struct err *e = ERR(x->arena, ERRCODE_CHECK_VIOLATION,
+	const struct cl_column *c =
+	    check->not_null
+		? cl_table_column(t, sql_not_null_column(x->arena, check))
+		: NULL;
+	struct err *e;
+
+	if (c)
+		return not_null_error(x, t, (uint32_t)(c - t->columns), vals);
+	e = ERR(x->arena, ERRCODE_CHECK_VIOLATION,
 	    "new row for relation \"%.*s\" violates check constraint \"%.*s\"",
 	    STR_FMT(t->name), STR_FMT(check->name));
-
 	e->constraint = arena_cstr(x->arena, check->name);
 	return sql_with_row(x, t, vals, e);
 }
@@ -427,70 +436,4 @@ sql_check_indexes(struct sql_exec *x, struct sql_indexes *ix,
 		}
 	}
 	return NULL;
-}
-
-/* ---- RETURNING ---- */
-
-static bool
-is_volatile_routine_ev(const struct expr *e, void *arg)
-{
-	(void)arg;
-	return e->node == EX_CALL && e->u.func->stored &&
-	       e->u.func->volatility == EX_VOLATILE;
-}
-
-void
-sql_returning_init(
-    struct sql_returning *r, struct sql_exec *x, const struct sql_change *ch)
-{
-	*r = (struct sql_returning){.n = ch->n_returning};
-	sql_system_prepare(x, ch);
-	r->es = NEW_N(x->arena, struct expr *, r->n + 1);
-	for (uint32_t i = 0; i < r->n; i++)
-		r->es[i] = sql_fold(x, ch->returning[i].expr);
-	/* Such a call must not see later rows, so it cannot follow a batch. */
-	for (uint32_t i = 0; x->src && x->plan->calls_routines && i < r->n; i++)
-		x->src->stepwise |=
-		    sql_expr_any(r->es[i], is_volatile_routine_ev, NULL);
-	/* Nor may a stable call see what the triggers of later rows set. */
-	for (uint32_t i = 0; x->src && x->plan->triggers_run_sql && i < r->n;
-	     i++)
-		x->src->stepwise |= sql_expr_mutable(r->es[i]);
-}
-
-struct err *
-sql_return_row(
-    struct sql_exec *x, struct sql_returning *r, const struct ex_ctx *ctx)
-{
-	struct val *vals;
-
-	if (r->n == 0)
-		return NULL;
-	if (!r->rows) {
-		r->rows = sql_store_new(sql_temp_of(x), x->work, r->n);
-		r->reader = sql_reader_new(r->rows);
-	}
-	vals = NEW_N(ctx->arena, struct val, r->n);
-	TRY(sql_eval_all(ctx, r->es, r->n, vals));
-	return sql_store_add(r->rows, vals);
-}
-
-struct err *
-sql_keep_returning(struct sql_exec *x, struct sql_returning *r,
-    const struct cl_table *t, struct arena *scratch, struct val *row)
-{
-	struct ex_ctx ctx;
-
-	if (r->n == 0)
-		return NULL;
-	TRY(sql_row_shown(scratch, t, row, &row));
-	ctx = sql_ctx(x, scratch, row, t->n_columns);
-	return sql_return_row(x, r, &ctx);
-}
-
-struct err *
-sql_next_returned(struct sql_returning *r, struct val **row)
-{
-	*row = NULL;
-	return r->reader ? sql_reader_next(r->reader, row) : NULL;
 }

@@ -93,7 +93,7 @@ return_rows(struct sql_batch *b, struct sql_sites *sites)
 		TRY(sql_fire_after_row(
 		    e->old ? b->on_update : b->on_insert, e));
 		TRY(sql_sites_prepare(sites, &held, i, b->n));
-		TRY(sql_return_edit(b->x, &b->returning, b->ch, b->arena, e));
+		TRY(sql_return_edit(b->x, &b->returning, b->arena, e));
 	}
 	return NULL;
 }

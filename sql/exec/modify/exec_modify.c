@@ -244,7 +244,7 @@ note_written(struct modify *m, struct item *it)
 	TRY(fire_after(m, it));
 	return lost || !m->returning.n
 		   ? NULL
-		   : sql_return_row(m->node.x, &m->returning, &ctx);
+		   : sql_return_row(m->node.x, &m->returning, ctx, &it->edit);
 }
 
 /* ---- rows that others have changed ---- */

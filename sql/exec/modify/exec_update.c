@@ -182,7 +182,8 @@ keep_returned(struct sending *s, struct str value)
 		TRY(ex_table_read(
 		    a, t, s->key, value, &t->columns[at].id, 1, &row[at]));
 	}
-	return sql_keep_returning(s->x, s->returning, t, a, row);
+	return sql_return_edit(
+	    s->x, s->returning, a, &(struct sql_edit){.next = row});
 }
 
 static void

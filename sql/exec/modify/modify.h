@@ -118,9 +118,14 @@ struct err *sql_check_update(struct sql_exec *x, const struct sql_change *ch,
 /* Fills the hidden columns of a new row, checks it, and computes its key. */
 struct err *sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
     struct sql_indexes *ix, struct arena *a, struct sql_edit *e);
-/* Computes RETURNING over the row of ctx and keeps the result. */
-struct err *sql_return_row(
-    struct sql_exec *x, struct sql_returning *r, const struct ex_ctx *ctx);
+
+/* ---- returning.c ---- */
+/* Computes RETURNING of a written edit over the row of ctx, and keeps it. */
+struct err *sql_return_row(struct sql_exec *x, struct sql_returning *r,
+    struct ex_ctx ctx, const struct sql_edit *e);
+/* The same over the edit's own row. */
+struct err *sql_return_edit(struct sql_exec *x, struct sql_returning *r,
+    struct arena *a, const struct sql_edit *e);
 /* The next row that was kept; *row is NULL after the last. */
 struct err *sql_next_returned(struct sql_returning *r, struct val **row);
 

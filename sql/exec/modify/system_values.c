@@ -120,18 +120,3 @@ sql_system_widen(
 
 	return memcpy(wide, row, ch->table->n_columns * sizeof *row);
 }
-
-struct err *
-sql_return_edit(struct sql_exec *x, struct sql_returning *r,
-    const struct sql_change *ch, struct arena *a, const struct sql_edit *e)
-{
-	struct val *row = e->next ? e->next : e->old;
-	struct ex_ctx ctx;
-
-	if (!ch->system || !r->n)
-		return sql_keep_returning(x, r, ch->table, a, row);
-	row = sql_system_widen(a, ch, row);
-	sql_system_fill_written(x, a, ch, e, row);
-	ctx = sql_ctx(x, a, row, ch->system->width);
-	return sql_return_row(x, r, &ctx);
-}

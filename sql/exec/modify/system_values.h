@@ -28,8 +28,5 @@ void sql_system_fill_written(struct sql_exec *x, struct arena *a,
 /* Returns a copy of the table's columns with room for those of ch->system. */
 struct val *sql_system_widen(
     struct arena *a, const struct sql_change *ch, const struct val *row);
-/* Computes and keeps RETURNING for an edit that was written. */
-struct err *sql_return_edit(struct sql_exec *x, struct sql_returning *r,
-    const struct sql_change *ch, struct arena *a, const struct sql_edit *e);
 
 #endif

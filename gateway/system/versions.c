@@ -1,4 +1,4 @@
-#include "gateway/system/postgres_17.h"
+#include "gateway/system/versions.h"
 
 #include "gateway/system/pg_catalog/pg_counters.h"
 #include "gateway/system/relation.h"
@@ -22,7 +22,7 @@
 	    NEW_PAGES("pg_stat_" which "_tables"),                             \
 	    NEW_PAGES("pg_stat_xact_" which "_tables")
 
-static const struct gw_column_change changes[] = {
+static const struct gw_column_change changes_17[] = {
     DROP("element_types", "domain_default"),
     DROP("pg_attribute", "attstattarget"),
     DROP("pg_attribute", "attndims"),
@@ -83,16 +83,62 @@ static const struct gw_column_change changes[] = {
     ADD("pg_subscription", "subdisableonerr",
 	"subpasswordrequired bool!, subrunasowner bool!, subfailover bool!"),
     ADD("pg_subscription", "subpublications", "suborigin text"),
+    {NULL, NULL, GW_REPLACE, NULL},
+};
+
+#define VACUUM_TIMES(which)                                                    \
+	ADD("pg_stat_" which "_tables", "autoanalyze_count",                   \
+	    "total_vacuum_time float8, total_autovacuum_time float8, "         \
+	    "total_analyze_time float8, total_autoanalyze_time float8")
+
+static const struct gw_column_change changes_18[] = {
+    DROP("pg_attribute", "attcacheoff"),
+    REPLACE("pg_backend_memory_contexts", "parent", "type text"),
+    ADD("pg_backend_memory_contexts", "level", "path int4[]"),
+    ADD("pg_class", "relallvisible", "relallfrozen int4!"),
+    ADD("pg_constraint", "condeferred", "conenforced bool!"),
+    ADD("pg_constraint", "connoinherit", "conperiod bool!"),
+    ADD("pg_publication", "pubviaroot", "pubgencols char!"),
+    ADD("pg_replication_slots", "two_phase", "two_phase_at pg_lsn"),
+    VACUUM_TIMES("all"),
+    VACUUM_TIMES("sys"),
+    VACUUM_TIMES("user"),
+    ADD("pg_stat_checkpointer", "num_requested", "num_done int8"),
+    ADD("pg_stat_checkpointer", "buffers_written", "slru_written int8"),
+    ADD("pg_stat_database", "sessions_killed",
+	"parallel_workers_to_launch int8!, parallel_workers_launched int8!"),
+    ADD("pg_stat_io", "reads", "read_bytes numeric"),
+    ADD("pg_stat_io", "writes", "write_bytes numeric"),
+    ADD("pg_stat_io", "extends", "extend_bytes numeric"),
+    DROP("pg_stat_io", "op_bytes"),
+    ADD("pg_stat_progress_analyze", "current_child_table_relid",
+	"delay_time float8"),
+    ADD("pg_stat_progress_vacuum", "indexes_processed", "delay_time float8"),
+    ADD("pg_stat_statements", "wal_bytes", "wal_buffers_full int8!"),
+    ADD("pg_stat_statements", "jit_deform_time",
+	"parallel_workers_to_launch int8!, parallel_workers_launched int8!"),
+    ADD("pg_stat_subscription_stats", "sync_error_count",
+	"confl_insert_exists int8, confl_update_origin_differs int8, "
+	"confl_update_exists int8, confl_update_missing int8, "
+	"confl_delete_origin_differs int8, confl_delete_missing int8, "
+	"confl_multiple_unique_conflicts int8"),
+    DROP("pg_stat_wal", "wal_write"),
+    DROP("pg_stat_wal", "wal_sync"),
+    DROP("pg_stat_wal", "wal_write_time"),
+    DROP("pg_stat_wal", "wal_sync_time"),
+    {NULL, NULL, GW_REPLACE, NULL},
 };
 
 const struct gw_column_change *
-gw_column_change(const char *relation, const char *column)
+gw_column_change(uint32_t version, const char *relation, const char *column)
 {
-	for (size_t i = 0; i < sizeof changes / sizeof *changes; i++)
-		if (strcmp(changes[i].relation, relation) == 0 &&
-		    strcmp(changes[i].column, column) == 0)
-			return &changes[i];
-	return NULL;
+	const struct gw_column_change *c =
+	    version == 17 ? changes_17 : changes_18;
+
+	while (c->relation && (strcmp(c->relation, relation) != 0 ||
+				  strcmp(c->column, column) != 0))
+		c++;
+	return c->relation ? c : NULL;
 }
 
 /* Like pg_stat_bgwriter, they are about processes that a cluster lacks. */
@@ -105,7 +151,7 @@ static const struct gw_relation relations[] = {
 		   "stats_reset timestamptz",
 	.fill = gw_fill_idle_process,
 	.rows = 1,
-	.only_17 = true},
+	.since = 17},
     {.oid = 12905,
 	.name = "pg_stat_io",
 	.columns = "backend_type text, object text, context text, reads int8, "
@@ -114,6 +160,14 @@ static const struct gw_relation relations[] = {
 		   "extend_time float8, op_bytes int8, hits int8, evictions "
 		   "int8, reuses int8, fsyncs int8, fsync_time float8, "
 		   "stats_reset timestamptz",
-	.only_17 = true},
+	.since = 17},
+    {.oid = 12910,
+	.name = "pg_aios",
+	.columns = "pid int4, io_id int4, io_generation int8, state text, "
+		   "operation text, off int8, length int8, target text, "
+		   "handle_data_len int2, raw_result int4, result text, "
+		   "target_desc text, f_sync bool, f_localmem bool, "
+		   "f_buffered bool",
+	.since = 18},
 };
-GW_RELATIONS(postgres_17);
+GW_RELATIONS(versions);

@@ -1,10 +1,11 @@
-/* How the system relations of PostgreSQL 17 differ from those of 15, which the
- * files of this folder declare. registry.c derives their second form. */
-#ifndef GATEWAY_SYSTEM_POSTGRES_17_H
-#define GATEWAY_SYSTEM_POSTGRES_17_H
+/* How the system relations of later versions differ from those of PostgreSQL
+ * 15, which the files of this folder declare. registry.c derives their other
+ * forms. */
+#ifndef GATEWAY_SYSTEM_VERSIONS_H
+#define GATEWAY_SYSTEM_VERSIONS_H
 
-#include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 enum gw_column_edit {
 	GW_ADD_AFTER,
@@ -20,8 +21,8 @@ struct gw_column_change {
 	const char *columns; /* as in struct gw_relation */
 };
 
-/* Returns the change of a column, or NULL. */
+/* Returns what version 17 or 18 changes about a column, or NULL. */
 const struct gw_column_change *gw_column_change(
-    const char *relation, const char *column);
+    uint32_t version, const char *relation, const char *column);
 
 #endif

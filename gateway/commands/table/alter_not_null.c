@@ -1,0 +1,387 @@
+#include "gateway/commands/table/alter_not_null.h"
+
+#include "cluster/hierarchy.h"
+#include "cluster/publication.h"
+#include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
+#include "sql/bind/check.h"
+
+#define BAD_STATE ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE
+#define BAD_TABLE ERRCODE_INVALID_TABLE_DEFINITION
+
+/* ---- the bit ---- */
+
+struct err *
+gw_alter_check_not_null(struct gw_alter_run *x, const char *column)
+{
+	const struct sql_validation v = {.table = x->t,
+	    .column = cl_table_column(x->t, str_c(column)),
+	    .trusts_checks = true};
+	struct err *e;
+	bool violated;
+
+	ASSERT(v.column);
+	TRY(gw_validate_rows(&x->p->stmt, x->a, &x->p->env, &v, &violated));
+	if (!violated)
+		return NULL;
+	e = gw_column_error(x->a, ERRCODE_NOT_NULL_VIOLATION, x->t->name,
+	    column, "contains null values");
+	e->table = arena_cstr(x->a, x->t->name);
+	e->column = column;
+	return e;
+}
+
+static const struct gw_not_null *
+on_column(const struct gw_edit *e)
+{
+	return gw_not_null_on(
+	    gw_not_nulls_of(e->a, e->env.catalog, e->table), e->column->name);
+}
+
+static struct err *
+set_name(struct gw_edit *e, struct str name)
+{
+	if (!str_eq(name, gw_not_null_detail(e->column, GW_NOT_NULL_NAME)))
+		TRY(gw_constraint_name_free(e->ch, e->table, name));
+	gw_not_null_set(e->a, e->column, GW_NOT_NULL_NAME, name);
+	return NULL;
+}
+
+/* The bit takes the place of a check that was NOT VALID. */
+static struct err *
+absorb_check(struct gw_edit *e, struct cl_check check)
+{
+	struct cl_table *t = e->table;
+
+	if (check.no_inherit)
+		return ERR(e->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot change NO INHERIT status of NOT NULL constraint "
+		    "\"%.*s\" on relation \"%.*s\"",
+		    STR_FMT(check.name), STR_FMT(t->name));
+	gw_checks_remove(e->a, &t->checks, &t->n_checks, check.name);
+	gw_not_null_set(e->a, e->column, GW_NOT_NULL_COMMENT, check.comment);
+	if (!check.inherited && !t->partitioning.parent)
+		gw_not_null_set(e->a, e->column, GW_NOT_NULL_NAME, check.name);
+	return NULL;
+}
+
+static struct err *
+set_not_null(struct gw_edit *e)
+{
+	const struct cl_check *check =
+	    gw_not_null_check(e->a, e->table, e->column->name);
+	const bool already = e->column->flags & CL_COL_NOT_NULL;
+
+	*(bool *)e->arg = e->unchanged = already || e->column->is_virtual;
+	if (e->column->is_virtual)
+		return check && check->validated
+			   ? NULL
+			   : ERR(e->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+				 "this change of a virtual generated column is "
+				 "not supported");
+	e->column->flags |= CL_COL_NOT_NULL;
+	if (check) {
+		e->unchanged = false;
+		return absorb_check(e, *check);
+	}
+	if (e->env.postgres < 18 || e->run->below ||
+	    (already && (!e->table->n_parents || on_column(e)->local)))
+		return NULL;
+	e->unchanged = false;
+	e->cosmetic = already;
+	return set_name(
+	    e, e->cmd->word ? str_c(e->cmd->word) : on_column(e)->name);
+}
+
+struct err *
+gw_alter_set_not_null(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	bool already;
+
+	TRY(gw_alter_atomic(x));
+	TRY(gw_alter_edit_column(x, cmd, set_not_null, &already));
+	return already ? NULL : gw_alter_check_not_null(x, cmd->name);
+}
+
+static bool
+is_in_primary_key(const struct gw_edit *e)
+{
+	const struct cl_index *x =
+	    gw_temporal_primary(e->ch->catalog, e->table);
+	struct cl_primary key;
+
+	for (uint32_t i = 0; x && i < x->n_columns; i++)
+		if (x->columns[i].column == e->column->id)
+			return true;
+	(void)cl_table_primary(e->ch->catalog, e->table, &key);
+	return cl_ids_have(key.columns, key.n, e->column->id);
+}
+
+static struct err *
+drop_not_null(struct gw_edit *e)
+{
+	struct cl_replica_identity identity =
+	    cl_replica_identity(e->ch->catalog, e->table);
+
+	if (gw_is_identity(e->column))
+		return gw_column_error(e->a, ERRCODE_SYNTAX_ERROR,
+		    e->table->name, e->cmd->name, "is an identity column");
+	if (is_in_primary_key(e))
+		return ERR(e->a, BAD_TABLE, "column \"%s\" is in a primary key",
+		    e->cmd->name);
+	/* A subscriber could not find a row by a NULL. */
+	if (cl_ids_have(identity.columns, identity.n, e->column->id))
+		return ERR(e->a, BAD_TABLE,
+		    "column \"%s\" is in index used as replica identity",
+		    e->cmd->name);
+	e->unchanged = !(e->column->flags & CL_COL_NOT_NULL);
+	e->column->flags &= ~CL_COL_NOT_NULL;
+	e->column->not_null = STR_NONE;
+	return NULL;
+}
+
+struct err *
+gw_alter_drop_not_null(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	return gw_alter_edit_column(x, cmd, drop_not_null, NULL);
+}
+
+/* ---- RENAME CONSTRAINT ---- */
+
+static struct err *
+rename_bit(struct gw_edit *e)
+{
+	e->cosmetic = true;
+	return set_name(e, str_c(e->cmd->word));
+}
+
+/* The constraints of descendants follow, as they have no names of their own. */
+struct err *
+gw_not_null_rename(
+    struct gw_alter_run *x, const struct sql_rename *r, bool *found)
+{
+	const struct gw_not_null *own = gw_not_null_named(
+	    gw_not_nulls_of(x->a, x->p->env.catalog, x->t), str_c(r->part));
+
+	*found = own && !own->check && x->p->env.postgres >= 18;
+	if (!*found)
+		return NULL;
+	if (own->n_parents)
+		return ERR(x->a, BAD_TABLE,
+		    "cannot rename inherited constraint \"%s\"", r->part);
+	return gw_alter_edit_column(x,
+	    &(struct sql_alter_cmd){SQL_ALTER_SET_NOT_NULL,
+		.name = arena_cstr(x->a, own->column->name), .word = r->to},
+	    rename_bit, NULL);
+}
+
+/* ---- the form of a sub-command ---- */
+
+static void
+append(struct gw_alter_run *x, struct sql_alter_cmd cmd)
+{
+	gw_alter_append(x, arena_dup(x->a, &cmd, sizeof cmd));
+}
+
+static void
+append_named(struct gw_alter_run *x, enum sql_alter_kind kind, struct str name)
+{
+	append(x, (struct sql_alter_cmd){kind, .name = arena_cstr(x->a, name)});
+}
+
+/* Whether an earlier sub-command drops the constraint or its column. */
+static bool
+is_dropped(const struct gw_alter_run *x, const struct gw_not_null *own)
+{
+	for (uint32_t i = 0; i < x->n_cmds; i++) {
+		const enum sql_alter_kind kind = x->cmds[i]->kind;
+
+		if (str_eq(str_c(x->cmds[i]->name),
+			kind == SQL_ALTER_DROP_CONSTRAINT
+			    ? own->name
+			    : own->column->name) &&
+		    (kind == SQL_ALTER_DROP_CONSTRAINT ||
+			kind == SQL_ALTER_DROP_NOT_NULL ||
+			kind == SQL_ALTER_DROP_COLUMN))
+			return true;
+	}
+	return false;
+}
+
+static bool
+is_virtual(const struct gw_alter_run *x, const char *name)
+{
+	const struct cl_column *c = cl_table_column(x->t, str_c(name));
+
+	for (uint32_t i = 0; i < x->stmt->n_cmds; i++) {
+		const struct sql_alter_cmd *cmd = &x->stmt->cmds[i];
+
+		for (uint32_t k = 0;
+		     cmd->kind == SQL_ALTER_ADD_COLUMN &&
+		     !strcmp(cmd->name, name) && k < cmd->column->constraints.n;
+		     k++)
+			if (cmd->column->constraints.items[k].is_virtual)
+				return true;
+	}
+	return c && c->is_virtual;
+}
+
+static void
+validate(struct gw_alter_run *x, const struct gw_not_null *own)
+{
+	if (own->check && (own->check->no_inherit || own->column->is_virtual))
+		append_named(x, SQL_ALTER_VALIDATE, own->name);
+	else
+		append_named(x, SQL_ALTER_SET_NOT_NULL, own->column->name);
+}
+
+static struct err *
+check_repeats(struct gw_alter_run *x, const struct gw_not_null *own,
+    const struct sql_constraint *c)
+{
+	const struct str table = x->t->name;
+
+	if (c->no_inherit != (own->check && own->check->no_inherit))
+		return ERR(x->a, BAD_STATE,
+		    "cannot change NO INHERIT status of NOT NULL constraint "
+		    "\"%.*s\" on relation \"%.*s\"",
+		    STR_FMT(own->name), STR_FMT(table));
+	if (!c->not_valid && own->check && !own->check->validated)
+		return ERR(x->a, BAD_STATE,
+		    "incompatible NOT VALID constraint \"%.*s\" on relation "
+		    "\"%.*s\"",
+		    STR_FMT(own->name), STR_FMT(table));
+	if (c->name && x->p->env.postgres >= 18 &&
+	    !str_eq(own->name, str_c(c->name)))
+		return ERR(x->a, BAD_STATE,
+		    "cannot create not-null constraint \"%s\" on column "
+		    "\"%.*s\" of table \"%.*s\"",
+		    c->name, STR_FMT(own->column->name), STR_FMT(table));
+	return NULL;
+}
+
+static struct err *
+add(struct gw_alter_run *x, const struct gw_not_null *own,
+    struct sql_constraint c, const char *column)
+{
+	if (own) {
+		TRY(check_repeats(x, own, &c));
+		if (!own->check)
+			validate(x, own);
+		return NULL;
+	}
+	if (!c.no_inherit && !c.not_valid && !is_virtual(x, column)) {
+		append(x, (struct sql_alter_cmd){SQL_ALTER_SET_NOT_NULL,
+			      .name = column, .word = c.name});
+		return NULL;
+	}
+	c = gw_not_null_as_check(x->a, c, column);
+	append(x, (struct sql_alter_cmd){SQL_ALTER_ADD_CONSTRAINT,
+		      .constraint = arena_dup(x->a, &c, sizeof c)});
+	return NULL;
+}
+
+static struct err *
+drop(struct gw_alter_run *x, const struct gw_not_null *own)
+{
+	if (own->n_parents && !own->check && x->t->n_parents &&
+	    x->p->env.postgres >= 18)
+		return ERR(x->a, BAD_TABLE,
+		    "cannot drop inherited constraint \"%.*s\" of relation "
+		    "\"%.*s\"",
+		    STR_FMT(own->name), STR_FMT(x->t->name));
+	if (own->check)
+		append_named(x, SQL_ALTER_DROP_CONSTRAINT, own->name);
+	if (own->column->flags & CL_COL_NOT_NULL)
+		append_named(x, SQL_ALTER_DROP_NOT_NULL, own->column->name);
+	return NULL;
+}
+
+/* A new column's NOT NULL may have to be a check. */
+static void
+add_column(struct gw_alter_run *x, struct sql_alter_cmd cmd)
+{
+	struct sql_constraints *list;
+
+	cmd.column = arena_dup(x->a, cmd.column, sizeof *cmd.column);
+	list = &cmd.column->constraints;
+	list->items = list->n ? arena_dup(x->a, list->items,
+				    list->n * sizeof *list->items)
+			      : NULL;
+	for (uint32_t i = 0; i < list->n; i++)
+		if (list->items[i].kind == SQL_CON_NOT_NULL &&
+		    (list->items[i].no_inherit || is_virtual(x, cmd.name)))
+			list->items[i] = gw_not_null_as_check(
+			    x->a, list->items[i], cmd.name);
+	append(x, cmd);
+}
+
+/* Returns the constraint that the sub-command is about, or NULL. */
+static const struct gw_not_null *
+subject_of(
+    struct gw_alter_run *x, const struct sql_alter_cmd *cmd, const char *column)
+{
+	const struct gw_not_nulls all =
+	    gw_not_nulls_of(x->a, x->p->env.catalog, x->t);
+	const struct gw_not_null *own =
+	    column ? gw_not_null_on(all, str_c(column))
+		   : gw_not_null_named(all, str_c(cmd->name));
+
+	if (own && !column && !own->check && x->p->env.postgres < 18)
+		return NULL;
+	return own && !is_dropped(x, own) ? own : NULL;
+}
+
+static struct err *
+translate_set(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	const struct gw_not_null *own = subject_of(x, cmd, cmd->name);
+	const bool alone = x->stmt->only && x->p->env.postgres >= 18 &&
+			   cl_has_inheritors(x->p->env.catalog, x->t);
+
+	if (!own)
+		return add(x, NULL,
+		    (struct sql_constraint){.no_inherit = alone}, cmd->name);
+	validate(x, own);
+	return NULL;
+}
+
+struct err *
+gw_not_null_translate(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	const struct sql_constraint *c = cmd->constraint;
+	const struct gw_not_null *own;
+
+	switch (cmd->kind) {
+	case SQL_ALTER_ADD_COLUMN:
+		add_column(x, *cmd);
+		return NULL;
+	case SQL_ALTER_SET_NOT_NULL:
+		return translate_set(x, cmd);
+	case SQL_ALTER_ADD_CONSTRAINT:
+		if (c->kind == SQL_CON_NOT_NULL)
+			return add(x, subject_of(x, cmd, c->columns[0]), *c,
+			    c->columns[0]);
+		for (uint32_t i = 0; c->temporal == 'p' && i < c->n_columns;
+		     i++)
+			append_named(
+			    x, SQL_ALTER_SET_NOT_NULL, str_c(c->columns[i]));
+		break;
+	case SQL_ALTER_DROP_NOT_NULL:
+	case SQL_ALTER_DROP_CONSTRAINT:
+		if ((own = subject_of(x, cmd,
+			 cmd->kind == SQL_ALTER_DROP_NOT_NULL ? cmd->name
+							      : NULL)))
+			return drop(x, own);
+		break;
+	case SQL_ALTER_VALIDATE:
+		if (!(own = subject_of(x, cmd, NULL)))
+			break;
+		validate(x, own);
+		return NULL;
+	default:
+		break;
+	}
+	gw_alter_append(x, cmd);
+	return NULL;
+}

@@ -10,6 +10,7 @@
 #include "expr/index_cover.h"
 #include "expr/inverted/gist.h"
 #include "expr/property.h"
+#include "expr/range/range.h"
 #include "expr/table.h"
 #include "expr/text/collation.h"
 #include "expr/text/compiled_rules.h"
@@ -496,6 +497,12 @@ ex_index_same_rows(struct arena *a, const struct ex_index *x,
 
 /* ---- entry rows ---- */
 
+static bool
+is_empty_period(struct val v)
+{
+	return !v.null && !ex_span_open(v).rest.left;
+}
+
 static struct err *
 empty_period(struct arena *a, const struct ex_index *x)
 {
@@ -519,16 +526,16 @@ put_exclusion_entry(struct arena *a, const struct ex_index *x,
 
 	*out = (struct ex_entry){.in = false};
 	TRY(ex_index_values(a, x, vals, columns, &in));
+	if (in && x->index->temporal &&
+	    is_empty_period(columns[x->index->n_columns - 1]))
+		return empty_period(a, x);
 	for (uint32_t i = 0; in && i < x->index->n_columns; i++) {
 		in = !columns[i].null;
 		TRY(ex_equality_key(
 		    a, x->index->columns[i].locale, &columns[i]));
 	}
-	if (!in)
+	if (!in || !(out->vals = ex_footprint_entry(a, x->index, columns, pk)))
 		return NULL;
-	out->vals = ex_footprint_entry(a, x->index, columns, pk);
-	if (!out->vals)
-		return x->index->temporal ? empty_period(a, x) : NULL;
 	buf_init(&key, a);
 	ex_table_key_prefix(&key, t, out->vals, t->n_pkey);
 	out->key = buf_view(&key);

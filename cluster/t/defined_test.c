@@ -177,6 +177,23 @@ static const struct sample {
 	     .refs = (const uint32_t[]){1},
 	     .by_columns = true}},
 	"81 07 0166 07 00 01 02 01 01 00 00 00 00 00  de01 00  00"},
+    {{.kind = CL_FOREIGN,
+	 .u.foreign = {.table = 7,
+	     .name = STR("f"),
+	     .parent = 7,
+	     .n_columns = 1,
+	     .columns = (const uint32_t[]){2},
+	     .refs = (const uint32_t[]){1},
+	     .unenforced = true,
+	     .period = true}},
+	"81 07 0166 07 00 01 02 01 01 00 00 00 00 00  d002 00  d302 00  00"},
+    {{.kind = CL_INDEX,
+	 .u.index = {.table = 7,
+	     .state = CL_INDEX_PUBLIC,
+	     .n_columns = 1,
+	     .columns = sampled,
+	     .temporal = 'p'}},
+	"81 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00  9501 00 65  d102 00 70  00"},
     {{.kind = CL_INDEX,
 	 .u.index = {.table = 7,
 	     .state = CL_INDEX_PUBLIC,
@@ -298,6 +315,9 @@ level_of(const struct cl_object *o)
 	if (o->kind == CL_TYPE && o->u.type.n_checks &&
 	    o->u.type.checks->unfenced)
 		return CL_FEATURE_UNFENCED_CHECKS;
+	if ((o->kind == CL_FOREIGN && o->u.foreign.period) ||
+	    (o->kind == CL_INDEX && o->u.index.temporal))
+		return CL_FEATURE_POSTGRES_18;
 	if (o->kind == CL_INDEX && o->u.index.covering)
 		return CL_FEATURE_COVERING_INDEXES;
 	if ((o->kind == CL_SCHEMA && o->u.schema.unbound) ||

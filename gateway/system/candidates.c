@@ -128,6 +128,17 @@ may_name_not_null(struct str name)
 	return true;
 }
 
+/* gw_in_database alone would lack the foreign keys and triggers of `named`. */
+static struct gw_candidates
+with_whole_database(struct gw_fill *f, struct gw_candidates named)
+{
+	struct gw_candidates all = gw_in_database(f);
+
+	for (uint32_t i = 0; i < named.n; i++)
+		add(f, &all, named.items[i]);
+	return sorted(all);
+}
+
 struct gw_candidates
 gw_with_constraint(struct gw_fill *f, struct str name)
 {
@@ -135,13 +146,13 @@ gw_with_constraint(struct gw_fill *f, struct str name)
 	struct gw_candidates list = gw_with_name(f, name);
 
 	if (f->env->postgres >= 18 && may_name_not_null(name))
-		return gw_in_database(f);
+		return with_whole_database(f, list);
 	for (size_t i = 1; f->env->postgres >= 17 && i < name.len; i++) {
 		if (!str_has_prefix(str_skip(name, i), label))
 			continue;
 		/* The name of the domain may have been cut. */
 		if (name.len >= ARRAY_NAME_CUT)
-			return gw_in_database(f);
+			return with_whole_database(f, list);
 		add_named(f, &list, str_of(name.p, i));
 	}
 	return sorted(list);

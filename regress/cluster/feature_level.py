@@ -329,6 +329,32 @@ def the_stored_forms_of_postgresql_17_need_level_10():
 
 
 @claim
+def version_18_and_its_stored_forms_need_level_12():
+    statements = (
+        "create view a as select array_sort(array[k]) from t",
+        "create index on t (crc32(k::text::bytea))",
+        "create table b (s text collate pg_unicode_fast)",
+        "create function f() returns int language sql begin atomic "
+        "delete from t returning old.k; end",
+        "alter database postgres set skaidb.postgres_version = 18",
+        "alter cluster set (postgres_version = 18)")
+    with Cluster(1, 1, level=11) as cluster:
+        cluster.query("create table t (k int primary key); insert into t values (1)")
+        equal(cluster.query("update t set k = 2 returning old.k, crc32('')"), [(1, 0)])
+        for sql in statements:
+            check(cluster.refusal(sql), sql)
+        cluster.stop()
+        cluster.settings = {}
+        cluster.start()
+        wait_for(lambda: not cluster.refusal("alter cluster set feature level 12"), 60,
+                 "the feature level is raised")
+        for sql in statements:
+            cluster.query(sql)
+        equal(cluster.query("select conname from pg_constraint where contype = 'n' "
+                            "and conrelid = 't'::regclass"), [("t_k_not_null",)])
+
+
+@claim
 def the_objects_of_level_8_are_refused_until_the_level_is_raised():
     with Cluster(3, 1, level=2) as cluster:
         cluster.wait_voters(3)

@@ -58,7 +58,7 @@ is_wanted(const struct sql_analyze *how, const struct cl_column *c)
 {
 	bool listed = !how->n_columns;
 
-	if (!c || !sql_column_visible(c))
+	if (!c || !sql_column_visible(c) || c->is_virtual)
 		return false;
 	for (uint32_t i = 0; i < how->n_columns; i++)
 		listed |= str_eq(c->name, str_c(how->columns[i]));

@@ -218,6 +218,10 @@ apply_to(struct arena *a, const struct sql_note *n, int position,
 
 	if (n->used || s->kind == SQL_STMT_UNSUPPORTED)
 		return NULL;
+	/* BEGIN ATOMIC is kept as text, and parsed again. */
+	if ((n->kind == SQL_NOTE_OLD_NAME || n->kind == SQL_NOTE_NEW_NAME) &&
+	    s->kind == SQL_STMT_CREATE_FUNCTION)
+		return NULL;
 	if (n->kind == SQL_NOTE_LARGE_OBJECTS && s->kind == SQL_STMT_GRANT) {
 		s->u.grant->object = SQL_OBJ_OTHER;
 		s->needs_18 = "a default privilege on large objects";

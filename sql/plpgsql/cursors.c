@@ -89,8 +89,7 @@ argument_name(struct pl_parser *p, const struct pl_var *cursor, uint32_t *at)
 {
 	const char *name;
 
-	if (!sql_pl_at_name(p) ||
-	    !(sql_pl_second_is(p, ":=") || sql_pl_second_is(p, "=>")))
+	if (!sql_pl_at_name(p) || !sql_pl_second_is(p, ":= =>"))
 		return NULL;
 	TRY(sql_pl_name(p, &name));
 	sql_pl_advance(p);

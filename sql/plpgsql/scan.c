@@ -22,7 +22,7 @@ sql_pl_advance(struct pl_parser *p)
 	p->consumed = t->end;
 	*t = sql_lex_next(&p->lexer);
 	if (t->kind == SQL_TOK_CHAR && t->end < p->lexer.text.len &&
-	    in_list(str_of(p->lexer.text.p + t->start, 2), ":= .. << >> ::"))
+	    in_list(str_of(p->lexer.text.p + t->start, 2), ":= => .. << >> ::"))
 		p->lexer.at = ++t->end;
 }
 

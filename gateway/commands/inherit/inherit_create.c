@@ -363,8 +363,15 @@ gw_inherit_checks(struct gw_portal *p, struct gw_table_def *def)
 		const struct cl_check *old =
 		    cl_inheritable_check(&t, own->name);
 
+		/* The table's own check replaces the inherited one. */
+		if (old && own->unenforced && !old->unenforced)
+			TRY(gw_check_can_merge(
+			    p->arena, old, own, "relation", t.name));
 		if (old)
-			TRY(gw_merge_check(p, &t, old, own));
+			TRY(gw_merge_check(p, &t,
+			    &(struct cl_check){
+				old->name, old->condition, .validated = true},
+			    own));
 		gw_checks_put(p->arena, &t.checks, &t.n_checks, own);
 	}
 	def->checks = t.checks;

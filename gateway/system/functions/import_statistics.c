@@ -74,8 +74,7 @@ warn(struct import *x, const char *sqlstate, const char *message)
 	x->complete = false;
 }
 #define SKIP(x, ...)                                                           \
-	warn(x, ERRCODE_INVALID_PARAMETER_VALUE,                               \
-	    arena_printf((x)->arena, __VA_ARGS__))
+	warn(x, ERRCODE_WARNING, arena_printf((x)->arena, __VA_ARGS__))
 #define BAD(x, ...)                                                            \
 	ERR((x)->arena, ERRCODE_INVALID_PARAMETER_VALUE, __VA_ARGS__)
 

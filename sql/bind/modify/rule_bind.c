@@ -158,6 +158,27 @@ reads_missing(const struct expr *e, struct expr *const *row, uint32_t n)
 	return false;
 }
 
+static struct err *
+compute_generated(struct sql_bind *b, const struct cl_table *t,
+    struct expr **row, bool only_virtual)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		struct expr *e;
+
+		if (!t->columns[i].generated ||
+		    (only_virtual && !t->columns[i].is_virtual) ||
+		    !sql_column_visible(&t->columns[i]))
+			continue;
+		TRY(sql_generation_bind(
+		    b->arena, b->env, t, &t->columns[i], &e));
+		b->calls_routines |= sql_expr_any(e, sql_is_stored_call, NULL);
+		row[i] = reads_missing(e, row, t->n_columns)
+			     ? NULL
+			     : sql_substitute(b->arena, e, row);
+	}
+	return NULL;
+}
+
 /* The executor would check the domains and compute the generated columns. */
 static struct err *
 complete_row(struct sql_bind *b, const struct cl_table *t, struct expr **row)
@@ -170,20 +191,7 @@ complete_row(struct sql_bind *b, const struct cl_table *t, struct expr **row)
 		if (c->domain && row[i] && row[i]->domain != c->domain)
 			TRY(sql_cast_declared(b, row[i], &type, &row[i]));
 	}
-	for (uint32_t i = 0; i < t->n_columns; i++) {
-		struct expr *e;
-
-		if (!t->columns[i].generated ||
-		    !sql_column_visible(&t->columns[i]))
-			continue;
-		TRY(sql_generation_bind(
-		    b->arena, b->env, t, &t->columns[i], &e));
-		b->calls_routines |= sql_expr_any(e, sql_is_stored_call, NULL);
-		row[i] = reads_missing(e, row, t->n_columns)
-			     ? NULL
-			     : sql_substitute(b->arena, e, row);
-	}
-	return NULL;
+	return compute_generated(b, t, row, false);
 }
 
 static struct err *
@@ -268,6 +276,8 @@ sql_rule_conditions(struct sql_bind *b, struct sql_change *ch)
 		    inserted_row(b->arena, ch, rows->table, values);
 	} else {
 		rows->values[SQL_OLD] = table_row(b->arena, rows->table);
+		TRY(compute_generated(
+		    b, rows->table, rows->values[SQL_OLD], true));
 	}
 	if (ch->kind == SQL_STMT_UPDATE)
 		rows->values[SQL_NEW] = updated_row(b->arena, ch, rows->table);

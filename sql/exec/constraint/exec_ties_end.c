@@ -237,18 +237,37 @@ find_left(struct sql_exec *x, const struct sql_gone *g, uint32_t n,
 	return e;
 }
 
+/* Since version 18, RESTRICT has an error of its own. */
+static struct err *
+as_restriction(struct err *e)
+{
+	const char *rest = strstr(e->message, "violates foreign key");
+
+	if (!rest || !err_is(e, ERRCODE_FOREIGN_KEY_VIOLATION))
+		return e;
+	memcpy(e->sqlstate, ERRCODE_RESTRICT_VIOLATION, sizeof e->sqlstate);
+	e->message = arena_printf(e->arena,
+	    "%.*sviolates RESTRICT setting of%s", (int)(rest - e->message),
+	    e->message, rest + strlen("violates"));
+	return e;
+}
+
 /* 23503 for the first of the keys that has some. */
 static struct err *
 refuse_first(
     struct sql_exec *x, const struct sql_gone *g, uint32_t n, bool at_once)
 {
 	for (uint32_t i = 0; i < n; i++) {
+		struct err *e;
 		bool left;
 
 		TRY(find_left(x, &g[i], 1, at_once, &left));
-		if (left)
-			return sql_still_referenced(x->arena, x->env,
-			    g[i].tie->k, g[i].key, g[i].to, g[i].was);
+		if (!left)
+			continue;
+		e = sql_still_referenced(
+		    x->arena, x->env, g[i].tie->k, g[i].key, g[i].to, g[i].was);
+		return at_once && x->env->postgres >= 18 ? as_restriction(e)
+							 : e;
 	}
 	return NULL;
 }

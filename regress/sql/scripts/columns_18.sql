@@ -1,0 +1,60 @@
+-- skaidb and PostgreSQL 18: virtual generated columns, and OLD and NEW in RETURNING
+\set VERBOSITY sqlstate
+\pset format unaligned
+\pset tuples_only
+select current_database() as db \gset
+alter database :db set skaidb.postgres_version = 18;
+\connect :db
+create table t (id int primary key, a int, twice int generated always as (a * 2) not null,
+  label text generated always as (coalesce(a::text, 'none')) virtual, minus int generated always as (-a) stored);
+insert into t values (1, 5), (2, 6) returning *;
+insert into t values (3, null);
+insert into t values (3, 1, 2);
+update t set twice = 3;
+select id, to_jsonb(t) from t where twice = 10;
+select i, twice, label from generate_series(2, 3) i left join t on id = i order by 1;
+select twice / 20, count(*) from t group by 1;
+alter table t add inverse int generated always as (10 / (a - 5));
+select inverse from t where id = 2;
+select sum(inverse) from t;
+alter table t alter inverse set expression as (a + 100);
+alter table t rename a to amount;
+analyze t;
+select id, inverse from t order by inverse desc;
+select attname, attgenerated from pg_attribute where attrelid = 't'::regclass and attnum > 2 order by attnum;
+select attname from pg_stats where tablename = 't' order by 1;
+create index on t (twice);
+create function own(int) returns int immutable language sql return $1;
+alter table t add bad int generated always as (own(amount));
+alter table t drop amount;
+alter table t add check (twice < 100);
+insert into t values (3, 50);
+-- RETURNING has both versions of a row.
+update t set amount = amount + 1 where id = 1 returning old.amount, new.amount, old.twice, new.minus, old, new.*;
+insert into t values (1, 1), (3, 3) on conflict (id) do update set amount = t.amount + excluded.amount
+  returning id, old.id is null, old.amount, new.amount;
+delete from t where id = 3 returning with (old as was, new as now) was.label, now.label, now is null;
+with m as (
+  merge into t using (values (1, 9), (2, 0), (4, 4)) s (id, n) on t.id = s.id
+  when matched and n = 0 then delete when matched then update set amount = n when not matched then insert values (s.id, n)
+  returning s.id, merge_action(), old.twice, new.twice)
+select * from m order by 1;
+update t set amount = 2 where id = 4 returning (select count(*) from t x where x.amount = old.amount);
+update t set amount = 3 where id = 4 returning with (old as t) 1;
+create function raise(int) returns int language sql
+begin atomic
+  update t set amount = amount + 1 where id = $1 returning with (old as was) was.amount;
+end;
+select raise(4), raise(4);
+-- A rule sees a virtual column on both sides.
+create table log (was int, now int);
+create rule logs as on update to t do also insert into log values (old.twice, new.twice);
+update t set amount = 20 where id = 4;
+table log;
+-- A row that moves to another partition.
+create table p (k int, v text) partition by list (k);
+create table p1 partition of p for values in (1);
+create table p2 (v text, k int);
+alter table p attach partition p2 for values in (2);
+insert into p values (1, 'x');
+update p set k = 2, v = 'y' returning old.tableoid::regclass, old.*, new.tableoid::regclass, new.*;

@@ -179,16 +179,18 @@ cl_function_level(uint64_t id)
 	    6212, 6215, 6216, 6219, 6220, 6221, 6222, 6223, 6273, 6274, 6276,
 	    6280, 6281, 6282, 6284, 6288, 6289, 6290, 6291, 6315, 6317, 6330,
 	    6331, 6332, 6333, 6334, 6335, 6336, 6338, 6339, 6340, 6341, 6342,
-	    6343, 6348, 6349, 6350, 6362, 6363, 6364, 6365, 6367, 6368, 6369,
-	    6370, 6371, 6372, 6373, 6374, 6375, 6376, 6381, 6382, 6383, 6384,
-	    6385, 6388, 6389, 6390, 6393, 6394, 6395, 6396, 6397, 6398, 6412,
-	    6427, 6428, 6429, 6430};
+	    6343, 6428, 6429, 6430};
+	static const uint32_t of_18[] = {6348, 6349, 6350, 6362, 6363, 6364,
+	    6365, 6367, 6368, 6369, 6370, 6371, 6372, 6373, 6374, 6375, 6376,
+	    6381, 6382, 6383, 6384, 6385, 6388, 6389, 6390, 6393, 6394, 6395,
+	    6396, 6397, 6398, 6412, 6427};
 
 	if (is_listed(geometry, sizeof geometry / sizeof *geometry, id))
 		return CL_FEATURE_GEOMETRY;
-	/* The range has the ciphers and PGP functions of pgcrypto. */
-	if (is_listed(newer, sizeof newer / sizeof *newer, id) ||
-	    (id >= 2170000 && id <= 2170099))
+	/* The ciphers and PGP functions of pgcrypto came with that level. */
+	if (id >= 2170000 && id <= 2170099)
+		return CL_FEATURE_POSTGRES_18;
+	if (is_listed(newer, sizeof newer / sizeof *newer, id))
 		return CL_FEATURE_NEWER_FUNCTIONS;
 	if (is_of_turkic_citext(id) || id >= CL_TURKIC_VARIANTS)
 		return CL_FEATURE_TURKIC_CASE;
@@ -209,7 +211,8 @@ cl_function_level(uint64_t id)
 		return CL_LEVEL_9;
 	if (id >= CL_FORMER_FUNCTIONS_FROM && id <= CL_FORMER_FUNCTIONS_TO)
 		return CL_FEATURE_CONVERSION;
-	if (id >= CL_FUNCTIONS_18_FROM && id <= CL_FUNCTIONS_18_TO)
+	if ((id >= CL_FUNCTIONS_18_FROM && id <= CL_FUNCTIONS_18_TO) ||
+	    is_listed(of_18, sizeof of_18 / sizeof *of_18, id))
 		return CL_FEATURE_POSTGRES_18;
 	if (id >= CL_FUNCTIONS_17_FROM && id <= CL_FUNCTIONS_17_TO)
 		return CL_FEATURE_EXACT_TYPES;

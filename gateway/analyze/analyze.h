@@ -60,6 +60,9 @@ struct err *gw_analyze(struct gw_stmt *s, struct arena *a,
  * committed yet, or the session has its own statistics, only those change. */
 struct err *gw_statistics_import(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, struct str body, uint64_t rows);
+/* Stores the shared statistics of a table for its rewritten copy, if it can. */
+void gw_statistics_pass_on(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *from, const struct cl_table *to);
 /* Tells the other workers which tables this one has analyzed. */
 void gw_analyze_announce(struct gw_worker *w);
 /* To be called when a transaction has ended and released its locks. */

@@ -257,6 +257,19 @@ gw_statistics_import(struct gw_stmt *s, struct arena *a,
 }
 
 void
+gw_statistics_pass_on(struct gw_stmt *s, struct arena *a,
+    const struct cl_table *from, const struct cl_table *to)
+{
+	struct gw_store *st = s->ops->statistics && !cl_id_is_temp(from->id)
+				  ? gw_store_survey(s, a, &from, 1)
+				  : NULL;
+	const struct str body = st ? gw_store_fetch(st, a) : STR_NONE;
+
+	if (body.len)
+		(void)gw_store_import(s, a, to, body, st->newest->rows);
+}
+
+void
 gw_analyze_forget_own(struct gw_ops *ops, struct cl_id_range ids)
 {
 	struct gw_own_statistics *own = ops->statistics;

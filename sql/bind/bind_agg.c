@@ -208,6 +208,9 @@ find_built_in(struct binding *g)
 	    cl_function_level(g->out.agg->id) == CL_FEATURE_NEWER_FUNCTIONS)
 		TRY(ex_need_level(g->arena, CL_FEATURE_NEWER_FUNCTIONS,
 		    "storing this expression"));
+	if (cl_function_level(g->out.agg->id) == CL_FEATURE_POSTGRES_18)
+		TRY(sql_stored_need_level(
+		    g->arena, env, CL_FEATURE_POSTGRES_18, 0));
 	return sql_member_use(
 	    g->arena, env, ex_extension_of_name(g->out.agg->name), schema);
 }

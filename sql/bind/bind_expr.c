@@ -503,6 +503,11 @@ check_level(const struct sql_bind *b, const struct sql_expr *written,
 		is_new = true;
 		level = CL_FEATURE_GEOMETRY;
 	}
+	if (e->node == EX_CALL && !e->u.func->stored &&
+	    cl_function_level(e->u.func->id) == CL_FEATURE_POSTGRES_18) {
+		is_new = true;
+		level = CL_FEATURE_POSTGRES_18;
+	}
 	return is_new ? sql_stored_need_level(
 			    b->arena, b->env, level, written->position)
 		      : NULL;

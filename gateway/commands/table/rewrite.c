@@ -5,6 +5,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
+#include "gateway/analyze/analyze.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/table/alter.h"
@@ -553,6 +554,16 @@ check_exclusions(struct running *x)
 
 /* ---- all of it ---- */
 
+/* A dump of version 18 imports statistics before it adds the primary keys. */
+static void
+keep_statistics(struct running *x)
+{
+	const struct cl_table *to = cl_catalog_table(x->env.catalog, x->r->id);
+
+	if (to && x->env.postgres >= 18 && x->r->keys_added && !x->r->computes)
+		gw_statistics_pass_on(x->stmt, x->r->arena, x->r->bound, to);
+}
+
 static struct err *
 copy_and_swap(struct running *x)
 {
@@ -560,6 +571,7 @@ copy_and_swap(struct running *x)
 	TRY(copy(x));
 	x->task->info.phase = STR("swapping tables");
 	TRY(change(x, decide_swap));
+	keep_statistics(x);
 	return check_exclusions(x);
 }
 

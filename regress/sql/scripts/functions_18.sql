@@ -49,6 +49,7 @@ from unnest(array['a', 'b']) c;
 select pg_restore_attribute_stats('schemaname', 'public', 'relname', 't', 'attname', 'a', 'inherited', false, 'nonsense', 1);
 select pg_restore_relation_stats('schemaname', 'public', 'relname', 'absent');
 select pg_clear_attribute_stats('public', 't', 'b', false);
+alter table t add primary key (b);
 select attname, null_frac, n_distinct, most_common_vals from pg_stats where tablename = 't';
 vacuum (analyze) only t;
 create sequence s;
@@ -66,7 +67,7 @@ create function note() returns trigger language plpgsql as $$ begin insert into 
 create constraint trigger notes after insert on t initially deferred for each row execute function note();
 begin;
 set role functions_18_writer;
-insert into t values (2);
+insert into t values (2, 'new');
 reset role;
 commit;
 table seen;

@@ -121,13 +121,23 @@ nr_try_propose(struct node_rig *nr, struct cl_ddl *d)
 	struct err *e = cl_ddl_propose(d, &p);
 
 	MUST(e == NULL);
-	st_propose_own(nr->node, nr->r.arena, &p);
-	e = st_propose(nr->node, nr->r.arena, &p, 0, &out);
+	/* A refused send was not proposed, so it is repeated as a gateway
+	 * would. */
+	for (int waited_ms = 0; waited_ms < RIG_WAIT_MS; waited_ms++) {
+		st_propose_own(nr->node, nr->r.arena, &p);
+		e = st_propose(nr->node, nr->r.arena, &p, 0, &out);
+		if (e || out.outcome != CL_REFUSED)
+			break;
+		rig_sleep(&nr->r, 1000);
+	}
 	if (e)
 		fprintf(stderr, "%s\n", e->message);
 	MUST(e == NULL);
 	if (out.outcome == CL_FALSE)
 		return false;
+	if (out.outcome != CL_APPLIED)
+		fprintf(stderr, "outcome %d, reason %d\n", (int)out.outcome,
+		    (int)out.reason);
 	MUST(out.outcome == CL_APPLIED);
 	MUST(cl_catalog_version(nr->node->catalog.snap) == out.index);
 	return true;

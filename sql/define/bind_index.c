@@ -479,6 +479,45 @@ index_env(struct arena *a, const struct sql_env *env, const struct cl_table *t)
 	return own;
 }
 
+/* A citext column has the keys of its type, so a unique index with an operator
+ * class of text takes the column's cast instead. */
+static const struct sql_create_index *
+with_text_casts(struct arena *a, const struct cl_table *t,
+    const struct sql_create_index *ci)
+{
+	static const struct sql_typename text = {
+	    .name = {.schema = "pg_catalog", .name = "text"}};
+	struct sql_create_index *copy = arena_dup(a, ci, sizeof *ci);
+
+	copy->columns =
+	    arena_dup(a, ci->columns, ci->n_columns * sizeof *ci->columns);
+	for (struct sql_index_elem *el = copy->columns;
+	     el < copy->columns + ci->n_columns; el++) {
+		const struct cl_column *c =
+		    el->column ? cl_table_column(t, str_c(el->column)) : NULL;
+		struct sql_expr *e;
+
+		if (!c || !ex_is_citext(c->type) || !el->opclass ||
+		    !sql_name_listed(
+			el->opclass->name, "text_ops, text_pattern_ops, "
+					   "varchar_ops, varchar_pattern_ops"))
+			continue;
+		e = NEW_N(a, struct sql_expr, 2);
+		e[1] = (struct sql_expr){.kind = SQL_E_COLUMN,
+		    .u.column = {
+			.parts = arena_dup(a, &el->column, sizeof el->column),
+			.n = 1}};
+		e[0] = (struct sql_expr){.kind = SQL_E_CAST,
+		    .args = NEW(a, struct sql_expr *),
+		    .n_args = 1,
+		    .u.type = arena_dup(a, &text, sizeof text)};
+		e->args[0] = &e[1];
+		el->column = NULL;
+		el->expr = e;
+	}
+	return copy;
+}
+
 static struct err *
 refuse_virtual(struct arena *a, const struct cl_table *t,
     const struct sql_index_elem *el, uint32_t n)
@@ -510,6 +549,8 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 		    CL_INDEX_COLUMNS_MAX);
 	x.b.env->stored->bare = true;
 	TRY(bind_method(&x, ci));
+	if (ci->unique)
+		ci = with_text_casts(a, t, ci);
 	TRY(refuse_virtual(a, t, ci->columns, ci->n_columns));
 	TRY(refuse_virtual(a, t, ci->including, ci->n_including));
 	TRY(sql_refuse_virtual_in(a, t, ci->where, "partial indexes"));

@@ -288,12 +288,29 @@ find_member(struct command *c, const struct sql_signature *sig)
 	return 0;
 }
 
+/* The built-in functions that need a privilege all have such a prefix. */
+static bool
+is_public_built_in(const struct command *c, const struct sql_signature *sig)
+{
+	const struct str name = str_c(sig->name.name);
+	const struct cl_routine *f;
+	const char *built_in;
+
+	return !str_has_prefix(name, STR("pg_")) &&
+	       !str_has_prefix(name, STR("lo_")) &&
+	       !sql_routine_find(c->a, &c->p->env, sig, c->tree->routines->word,
+		   &f, &built_in) &&
+	       !f && !strstr(built_in, "skaidb");
+}
+
 static struct err *
 add_routine(struct command *c, const struct sql_signature *sig)
 {
 	const uint32_t member = find_member(c, sig);
 	const struct cl_object *o;
 
+	if (!member && is_plain_grant(c) && is_public_built_in(c, sig))
+		return NULL;
 	if (!member) {
 		TRY(gw_routine_find(c->p, sig, c->tree->routines->word, &o));
 		add_object(c, o);

@@ -3,6 +3,7 @@
 
 #include "cluster/acl.h"
 #include "cluster/dead_nodes.h"
+#include "cluster/postgres_version.h"
 #include "cluster/templates.h"
 
 static void

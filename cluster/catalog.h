@@ -118,7 +118,7 @@ struct cl_cluster {
 	uint32_t min_groups; /* of a ranged placement; 0: one */
 	/* A node that has been down this long is declared dead. 0: never. */
 	uint32_t repair_after_s;
-	/* The version that clients see by default: see cl_cluster_postgres. */
+	/* The version that clients see by default: see postgres_version.h. */
 	bool shows_17, shows_18;
 	bool maintenance; /* no node is declared dead */
 	bool ordered;     /* new tables are ordered unless they need hashing */
@@ -136,28 +136,6 @@ struct cl_cluster {
 	 * key. It starts as that key's `salt_secret`, so no salt changes. */
 	struct str mock_secret;
 };
-
-/* The versions of PostgreSQL that a session can see. */
-#define CL_POSTGRES_VERSIONS "15, 17 or 18"
-
-static inline bool
-cl_is_postgres_version(int64_t version)
-{
-	return version == 15 || version == 17 || version == 18;
-}
-
-static inline uint32_t
-cl_cluster_postgres(const struct cl_cluster *c)
-{
-	return c->shows_18 ? 18 : c->shows_17 ? 17 : 15;
-}
-
-static inline void
-cl_cluster_set_postgres(struct cl_cluster *c, uint32_t version)
-{
-	c->shows_17 = version == 17;
-	c->shows_18 = version == 18;
-}
 
 #define CL_ALIAS_MAX     63u
 #define CL_WITNESSES_MAX 4u /* of a cluster */

@@ -327,6 +327,21 @@ of_replication(struct walk *w, const struct cl_object *o)
 	}
 }
 
+static void
+of_policy(struct walk *w, const struct cl_policy *p)
+{
+	need(w, CL_TABLE, &p->table, CL_NEED_OID | CL_NEED_OWNED);
+	of_sql(w, p->visible);
+	of_sql(w, p->check);
+}
+
+static void
+of_rule(struct walk *w, const struct cl_rule *r)
+{
+	need(w, CL_TABLE, &r->relation, CL_NEED_OID | CL_NEED_OWNED);
+	of_sql(w, &r->definition);
+}
+
 void
 cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 {
@@ -395,15 +410,10 @@ cl_each_need(const struct cl_object *o, cl_need_visit *visit, void *arg)
 		need(&w, CL_EXTENSION, &o->u.ts_dictionary.extension, 0);
 		break;
 	case CL_POLICY:
-		need(&w, CL_TABLE, &o->u.policy.table,
-		    CL_NEED_OID | CL_NEED_OWNED);
-		of_sql(&w, o->u.policy.visible);
-		of_sql(&w, o->u.policy.check);
+		of_policy(&w, &o->u.policy);
 		break;
 	case CL_RULE:
-		need(&w, CL_TABLE, &o->u.rule.relation,
-		    CL_NEED_OID | CL_NEED_OWNED);
-		of_sql(&w, &o->u.rule.definition);
+		of_rule(&w, &o->u.rule);
 		break;
 	default:
 		of_replication(&w, o);

@@ -62,23 +62,23 @@ ex_form_17(const struct ex_func *f)
 	return other_form(f, 0);
 }
 
-static const uint32_t jsonb_casts[] = {
-    3556, 3449, 3450, 3451, 3452, 3453, 2580};
-#define N_JSONB_CASTS (sizeof jsonb_casts / sizeof *jsonb_casts)
+static const uint32_t forms_18[] = {
+    3556, 3449, 3450, 3451, 3452, 3453, 2580, 6204, 1172};
+#define N_FORMS_18 (sizeof forms_18 / sizeof *forms_18)
 
 const struct ex_func *
 ex_form_18(const struct ex_func *f)
 {
-	for (uint32_t i = 0; !f->stored && i < N_JSONB_CASTS; i++)
-		if (f->id == jsonb_casts[i])
-			return ex_func(EX_FN_JSONB_CASTS_18 + i);
+	for (uint32_t i = 0; !f->stored && i < N_FORMS_18; i++)
+		if (f->id == forms_18[i])
+			return ex_func(EX_FN_FORMS_18 + i);
 	return f;
 }
 
 const struct ex_func *
 ex_form_15(const struct ex_func *f)
 {
-	if (!f->stored && f->id - EX_FN_JSONB_CASTS_18 < N_JSONB_CASTS)
-		return ex_func(jsonb_casts[f->id - EX_FN_JSONB_CASTS_18]);
+	if (!f->stored && f->id - EX_FN_FORMS_18 < N_FORMS_18)
+		return ex_func(forms_18[f->id - EX_FN_FORMS_18]);
 	return other_form(f, 1);
 }

@@ -15,8 +15,8 @@
 #define EX_FN_POWER_17         (CL_FUNCTIONS_17_FROM + 1)
 #define EX_FN_POW_17           (CL_FUNCTIONS_17_FROM + 2)
 #define EX_FN_WIDTH_BUCKET_17  (CL_FUNCTIONS_17_FROM + 3)
-/* The seven casts of jsonb, in the order of ex_form_18. */
-#define EX_FN_JSONB_CASTS_18 CL_FUNCTIONS_18_FROM
+/* Seven casts of jsonb, and extract and date_part of an interval. */
+#define EX_FN_FORMS_18 CL_FUNCTIONS_18_FROM
 
 struct ex_func;
 struct expr;

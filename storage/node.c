@@ -12,6 +12,7 @@
 #include "base/log.h"
 #include "base/sandbox.h"
 #include "cluster/identity.h"
+#include "cluster/postgres_version.h"
 #include "cluster/redundancy.h"
 #include "cluster/token.h"
 #include "cluster/zones.h"

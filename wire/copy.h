@@ -21,6 +21,7 @@ struct wire_copy_opts {
 	struct str default_marker; /* on input; p is NULL if there is none */
 	bool header;
 	bool header_match;
+	bool no_marker; /* on input, \. is data, as in CSV since version 18 */
 	/* By column position, CSV only; NULL = none. */
 	const bool *force_quote;
 	const bool *force_not_null;

@@ -231,7 +231,7 @@ find_line_end(
 			TRY(at_line_end(in, a, rest, f));
 		else if (in->o->csv && rest.p[0] == in->o->quote)
 			in->in_quote = true;
-		else
+		else if (!in->o->no_marker)
 			TRY(at_backslash(in, a, rest, f));
 		if (f->what != FOUND_NOTHING)
 			return NULL;

@@ -1,6 +1,7 @@
 /* extract, date_part, date_trunc: fields of dates and times. */
 #include <math.h>
 
+#include "expr/corrected.h"
 #include "expr/datetime/datetime_int.h"
 #include "expr/datetime/infinity.h"
 #include "expr/numeric/numeric.h"
@@ -536,6 +537,17 @@ BODY(extract_interval)
 	return unit_unsupported(ctx, args[0].u.s, EX_INTERVAL);
 }
 
+/* Since version 18, the quarter of a negative interval is negative. */
+BODY(extract_interval_18)
+{
+	const struct ex_interval iv = args[1].u.iv;
+
+	if (unit_of(args[0].u.s) == EX_UNIT_QUARTER && !dt_infinite(iv) &&
+	    iv.months < 0)
+		return give(ctx, iv.months % 12 / 3 - 1, 0, out);
+	return extract_interval(ctx, args, n, out);
+}
+
 /* ---- date_trunc ---- */
 
 /* Microseconds of the units below a day; 0 for the others. */
@@ -715,6 +727,10 @@ static const struct ex_func funcs[] = {
     FN_IS(EX_CHECKS_FIRST, 6202, "extract", extract_ts, NUM, TXT, EX_TIMESTAMP),
     FN_STABLE_IS(EX_CHECKS_FIRST, 6203, "extract", extract_tstz, NUM, TXT,
 	EX_TIMESTAMPTZ),
+    FN_IS(EX_CHECKS_FIRST, EX_FN_FORMS_18 + 7, "skaidb.extract_18",
+	extract_interval_18, NUM, TXT, EX_INTERVAL),
+    FN_IS(EX_CHECKS_FIRST, EX_FN_FORMS_18 + 8, "skaidb.date_part_18",
+	extract_interval_18, F8, TXT, EX_INTERVAL),
     FN_IS(EX_CHECKS_FIRST, 6204, "extract", extract_interval, NUM, TXT,
 	EX_INTERVAL),
     FN_IS(EX_CHECKS_FIRST, 1384, "date_part", part_date, F8, TXT, EX_DATE),

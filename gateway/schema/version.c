@@ -2,8 +2,8 @@
 
 #include "cluster/catalog_kind.h"
 #include "cluster/options.h"
+#include "cluster/postgres_version.h"
 #include "gateway/schema/ddl_settings.h"
-#include "gateway/settings/settings.h"
 
 uint32_t
 gw_version_named(struct str value)
@@ -25,7 +25,7 @@ own_version(struct arena *a, const struct cl_catalog *c, uint32_t database)
 	struct str name, value;
 
 	while (cl_options_next(&list, &name, &value))
-		if (str_eq(name, STR(GW_VERSION_SETTING)))
+		if (str_eq(name, STR(CL_VERSION_SETTING)))
 			return gw_version_named(value);
 	return 0;
 }
@@ -66,7 +66,7 @@ feature_of_table(const struct cl_catalog *c, const struct cl_table *t)
 static struct err *
 with_hint(struct err *e)
 {
-	return err_hint(e, "Set " GW_VERSION_SETTING " to 18 for the database, "
+	return err_hint(e, "Set " CL_VERSION_SETTING " to 18 for the database, "
 			   "and connect again.");
 }
 

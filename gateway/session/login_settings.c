@@ -176,7 +176,7 @@ apply_defaults(struct gw_session *s, struct arena *a,
 	while (cl_options_next(&list, &name, &value)) {
 		struct err *e;
 
-		if (str_eq(name, STR(GW_VERSION_SETTING)) ||
+		if (str_eq(name, STR(CL_VERSION_SETTING)) ||
 		    str_eq(name, STR(EX_OVERRIDABLE_NAMES)) ||
 		    is_unvetted(s, arena_cstr(a, name)) ||
 		    !(str_ieq(name, STR("role"))

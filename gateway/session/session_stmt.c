@@ -224,6 +224,14 @@ statement_time(struct gw_session *s)
 	return wall_clock(s);
 }
 
+static struct str
+version_text(uint32_t postgres)
+{
+	return postgres == 18   ? VERSION_TEXT(GW_VERSION_18)
+	       : postgres == 17 ? VERSION_TEXT(GW_VERSION_17)
+				: VERSION_TEXT(GW_VERSION_15);
+}
+
 void
 gw_session_env(struct gw_session *s, const struct cl_catalog *c,
     struct ex_env *ex, uint32_t path[16], struct sql_env *env)
@@ -258,9 +266,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->backend_pid = s->pid;
 	memset(env, 0, sizeof *env);
 	env->postgres = gw_settings_derived(s->settings)->postgres;
-	ex->version = env->postgres == 18   ? VERSION_TEXT(GW_VERSION_18)
-		      : env->postgres == 17 ? VERSION_TEXT(GW_VERSION_17)
-					    : VERSION_TEXT(GW_VERSION_15);
+	ex->version = version_text(env->postgres);
 	env->catalog = c;
 	env->database = s->database;
 	env->locale_of = foreign_locale(s);

@@ -334,7 +334,7 @@ derive(struct gw_settings *s)
 	d->pushdown = on(s, "skaidb.pushdown") && nodes_agree(&d->ex);
 	derive_planning(s, d);
 	d->trace = on(s, "skaidb.trace");
-	d->postgres = (uint32_t)strtoul(now(s, GW_VERSION_SETTING), NULL, 10);
+	d->postgres = (uint32_t)strtoul(now(s, CL_VERSION_SETTING), NULL, 10);
 	d->strict_drop = on(s, "skaidb.strict_drop");
 	d->drop_unreachable = on(s, "skaidb.drop_unreachable");
 	d->validate_writes = now(s, "skaidb.validate_writes");
@@ -731,7 +731,7 @@ gw_settings_show_version(struct gw_settings *s, uint32_t version)
 
 	if (version == 15)
 		return;
-	gw_setting_preset(s, GW_VERSION_SETTING, is_18 ? "18" : "17");
+	gw_setting_preset(s, CL_VERSION_SETTING, is_18 ? "18" : "17");
 	gw_setting_preset(
 	    s, "server_version", is_18 ? GW_VERSION_18 : GW_VERSION_17);
 	gw_setting_preset(s, "server_version_num", is_18 ? "180001" : "170004");
@@ -887,7 +887,7 @@ check_base(struct arena *a, const struct setting *d, const char **value)
 	struct err *e = ERR(a, ERRCODE_CANT_CHANGE_RUNTIME_PARAM,
 	    "parameter \"%s\" cannot be changed", d->name);
 
-	if (strcmp(d->name, GW_VERSION_SETTING) == 0)
+	if (strcmp(d->name, CL_VERSION_SETTING) == 0)
 		return err_hint(e, "Use ALTER CLUSTER SET (postgres_version).");
 	/* An open session must not get another encoding than its client has
 	 * asked for. */

@@ -9,17 +9,16 @@
 
 #include "base/err.h"
 #include "base/keepalive.h"
+#include "cluster/postgres_version.h"
 #include "expr/text/charset.h"
 #include "expr/type.h"
 #include "sql/ast/ast.h"
 
 struct gw_settings;
 
-/* The version that clients see, which only ALTER DATABASE can set. */
-#define GW_VERSION_SETTING "skaidb.postgres_version"
-#define GW_VERSION_15      "15.4"
-#define GW_VERSION_17      "17.4"
-#define GW_VERSION_18      "18.1"
+#define GW_VERSION_15 "15.4"
+#define GW_VERSION_17 "17.4"
+#define GW_VERSION_18 "18.1"
 
 /* What statements need at hand. */
 struct gw_derived {

@@ -747,7 +747,7 @@ const struct setting gw_setting_table[] = {
 	SETTING_READONLY | SETTING_SUPERUSER | SETTING_LIST, 0, 0, NULL, NULL,
 	"Lists the names of newer built-in objects that users' objects hide in "
 	"this database. ALTER DATABASE sets it."},
-    ENUM(GW_VERSION_SETTING, "15", SETTING_READONLY | SETTING_SUPERUSER,
+    ENUM(CL_VERSION_SETTING, "15", SETTING_READONLY | SETTING_SUPERUSER,
 	"15,17,18",
 	"Shows the version of PostgreSQL that the session sees. ALTER CLUSTER "
 	"and ALTER DATABASE set it for new sessions."),

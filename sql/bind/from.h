@@ -156,7 +156,7 @@ struct sql_item_col {
 	struct expr *merged;
 };
 
-/* OLD and NEW of RETURNING (modify/row_sides.h). */
+/* OLD and NEW of RETURNING (row_sides.h). */
 enum sql_row_side { SQL_SIDE_NONE, SQL_SIDE_OLD, SQL_SIDE_NEW };
 
 /* A relation or a join, as names see it. */

@@ -106,28 +106,35 @@ chooses_17(const struct sql_bind *b, enum family family)
 	return used[0] != used[1] ? used[1] : wanted;
 }
 
-/* ---- casts of a JSON null ---- */
+/* ---- version 18 ---- */
 
 static bool
-is_json_cast(const struct expr *e, void *arg)
+differs_in_18(const struct expr *e, void *arg)
 {
 	(void)arg;
-	return e->node == EX_CALL && e->n_args == 1 &&
-	       ex_form_18(e->u.func) != e->u.func;
+	if (e->node != EX_CALL || ex_form_18(e->u.func) == e->u.func)
+		return false;
+	/* Of the fields of an interval, only the quarter differs. */
+	return e->n_args == 1 || e->args[0]->node != EX_CONST ||
+	       (!e->args[0]->u.con.null &&
+		   str_ieq(str_of(e->args[0]->u.con.u.s.p,
+			       e->args[0]->u.con.u.s.len > 0),
+		       STR("q")));
 }
 
 static bool
-encodes_json_cast(struct arena *a, struct str encoded)
+encodes_older_form(struct arena *a, struct str encoded)
 {
 	struct expr *e;
 
 	return encoded.len && !ex_decode(a, encoded, &e) &&
-	       sql_expr_any(e, is_json_cast, NULL);
+	       sql_expr_any(e, differs_in_18, NULL);
 }
 
-/* Whether an index of the statement's tables has the cast of older versions. */
+/* Whether an index of the statement's tables has such a call in its older form.
+ */
 static bool
-indexes_older_cast(const struct sql_bind *b)
+indexes_older_form(const struct sql_bind *b)
 {
 	const struct cl_index *x;
 	bool found = false;
@@ -136,9 +143,9 @@ indexes_older_cast(const struct sql_bind *b)
 		for (size_t at = 0;
 		     n->kind == CL_TABLE && !n->system &&
 		     (x = cl_index_each(b->env->catalog, n->id, &at));) {
-			found |= encodes_json_cast(b->arena, x->where);
+			found |= encodes_older_form(b->arena, x->where);
 			for (uint32_t i = 0; i < x->n_columns; i++)
-				found |= encodes_json_cast(
+				found |= encodes_older_form(
 				    b->arena, x->columns[i].expr);
 		}
 	return found;
@@ -146,17 +153,17 @@ indexes_older_cast(const struct sql_bind *b)
 
 /* A text of an older version takes no note, so that it is stored as before. */
 static void
-choose_json_cast(const struct sql_bind *b, struct expr *bound)
+choose_18(const struct sql_bind *b, struct expr *bound)
 {
 	const struct sql_stored_names *stored = b->env->stored;
 
 	if (bound->node == EX_TYPMOD)
 		bound = bound->args[0];
-	if (!is_json_cast(bound, NULL) ||
+	if (!differs_in_18(bound, NULL) ||
 	    (stored && stored->recording && b->env->postgres < 18) ||
 	    sql_rules_version(b->env) < 18)
 		return;
-	if (stored || b->env->body || !indexes_older_cast(b))
+	if (stored || b->env->body || !indexes_older_form(b))
 		bound->u.func = ex_form_18(bound->u.func);
 }
 
@@ -174,5 +181,5 @@ sql_choose_version(
 	if (family != NO_FAMILY && chooses_17(b, family) &&
 	    bound->node == EX_CALL)
 		bound->u.func = ex_form_17(bound->u.func);
-	choose_json_cast(b, bound);
+	choose_18(b, bound);
 }

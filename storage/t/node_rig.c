@@ -139,7 +139,8 @@ nr_try_propose(struct node_rig *nr, struct cl_ddl *d)
 		fprintf(stderr, "outcome %d, reason %d\n", (int)out.outcome,
 		    (int)out.reason);
 	MUST(out.outcome == CL_APPLIED);
-	MUST(cl_catalog_version(nr->node->catalog.snap) == out.index);
+	/* The node may have made a change of its own since. */
+	MUST(cl_catalog_version(nr->node->catalog.snap) >= out.index);
 	return true;
 }
 

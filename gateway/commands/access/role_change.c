@@ -1,5 +1,6 @@
 #include "gateway/commands/access/role_change.h"
 
+#include "cluster/postgres_version.h"
 #include "gateway/session/identity.h"
 
 struct err *

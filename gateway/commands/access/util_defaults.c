@@ -1,4 +1,5 @@
 /* ALTER ROLE ... SET and ALTER DATABASE ... SET, and their RESET. */
+#include "cluster/postgres_version.h"
 #include "expr/name_settings.h"
 #include "expr/new_names.h"
 #include "gateway/commands/access/role_commands.h"
@@ -121,19 +122,19 @@ set_version(struct gw_portal *p, struct gw_defaults_key key, const char *value)
 	    value ? gw_version_named(str_c(value))
 		  : cl_cluster_postgres(cl_catalog_cluster(p->env.catalog));
 
-	TRY(check_database_wide(p, key, GW_VERSION_SETTING));
+	TRY(check_database_wide(p, key, CL_VERSION_SETTING));
 	if (!version)
 		return err_hint(
 		    ERR(p->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 			"invalid value for parameter \"%s\": \"%s\"",
-			GW_VERSION_SETTING, value),
+			CL_VERSION_SETTING, value),
 		    "Available values: 15, 17, 18.");
 	TRY(gw_need(p->stmt.worker, p->arena,
 	    version < 18 ? GW_NEED_VERSION_SETTING : GW_NEED_POSTGRES_18));
 	TRY(gw_check_database_version(
 	    p->arena, p->env.catalog, key.database, version));
 	return gw_ddl_set_default(
-	    &p->stmt, p->arena, key, GW_VERSION_SETTING, value);
+	    &p->stmt, p->arena, key, CL_VERSION_SETTING, value);
 }
 
 /* A raise has stored this list, and without it names would change their
@@ -172,7 +173,7 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 		    "this form of SET cannot be stored as a default for a role "
 		    "or database");
 	}
-	if (str_ieq(str_c(name), STR(GW_VERSION_SETTING)))
+	if (str_ieq(str_c(name), STR(CL_VERSION_SETTING)))
 		return set_version(p, key, value);
 	if (str_ieq(str_c(name), STR(EX_OVERRIDABLE_NAMES)))
 		return set_overridable(p, key, value);

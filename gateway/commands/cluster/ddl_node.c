@@ -2,6 +2,7 @@
  * joining (storage/join.c). */
 #include "gateway/schema/ddl_int.h"
 
+#include "cluster/postgres_version.h"
 #include "cluster/publication.h"
 #include "cluster/zones.h"
 #include "gateway/schema/version.h"

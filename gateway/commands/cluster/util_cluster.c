@@ -2,6 +2,7 @@
 #include "base/conf.h"
 #include "cluster/dead_nodes.h"
 #include "cluster/entry_table.h"
+#include "cluster/postgres_version.h"
 #include "cluster/zones.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/commands/cluster/declare_lost.h"

@@ -104,7 +104,7 @@ warn_of_version(struct gw_portal *p)
 		gw_session_warn(p->session, p->arena,
 		    ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
 		    "PostgreSQL ignores origin = none in a subscription to "
-		    "this database until " GW_VERSION_SETTING " is 17");
+		    "this database until " CL_VERSION_SETTING " is 17");
 }
 
 static struct err *

@@ -9,6 +9,7 @@
 #include "gateway/commands/index/index.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
+#include "gateway/commands/table/create_int.h"
 #include "gateway/commands/table/postponed.h"
 #include "gateway/commands/table/series_options.h"
 #include "gateway/commands/view/matview.h"
@@ -25,31 +26,6 @@
 #include "sql/bind/modify/series_rules.h"
 #include "sql/bind/virtual_column.h"
 #include "sql/define/column_expr.h"
-
-struct making {
-	struct gw_session *s;
-	struct gw_portal *p;
-	struct arena *a;
-	const struct sql_create_table *ct;
-	struct gw_table_def *t;
-	struct cl_column *columns;
-	const struct sql_constraint *key; /* PRIMARY KEY, once found */
-	bool key_of_column;
-	uint32_t key_column;
-	struct gw_column_sequence *sequences; /* at most one per column */
-	struct unique {
-		const struct sql_constraint *c;
-		const char *column; /* that it stands with, or NULL */
-	} * uniques;
-	uint32_t n_uniques;
-	struct gw_foreign_def *foreigns;
-	const struct sql_constraint **checks;
-	uint32_t n_checks;
-	const struct sql_expr **generated; /* by column; NULL: none */
-	bool altering; /* one column is read for ALTER TABLE */
-	struct gw_like *likes;
-	uint32_t *uses, n_uses;
-};
 
 static struct err *
 unsupported(struct making *m, const char *what, int position)
@@ -72,15 +48,6 @@ refuse_features(struct making *m)
 }
 
 /* ---- columns ---- */
-
-static uint32_t
-find_column(const struct making *m, const char *name)
-{
-	for (uint32_t i = 0; i < m->t->n_columns; i++)
-		if (str_eq(m->columns[i].name, str_c(name)))
-			return i;
-	return UINT32_MAX;
-}
 
 static struct err *
 set_key(struct making *m, const struct sql_constraint *c, uint32_t column)
@@ -328,114 +295,6 @@ column_type(struct making *m, uint32_t i, const struct sql_typename *t)
 	return define_sequence(m->a, &none, col->type, add_sequence(m, i));
 }
 
-/* ---- NOT NULL ---- */
-
-static void
-note_not_null_check(
-    struct making *m, const struct cl_column *col, struct sql_constraint c)
-{
-	c = gw_not_null_as_check(m->a, c, arena_cstr(m->a, col->name));
-	m->checks[m->n_checks++] = arena_dup(m->a, &c, sizeof c);
-}
-
-/* Earlier versions ignore the name. The statement's own constraint gets one in
- * any case, which also marks it as local. */
-static struct err *
-set_not_null(
-    struct making *m, struct cl_column *col, const struct sql_constraint *c)
-{
-	struct str name = gw_not_null_detail(col, GW_NOT_NULL_NAME);
-	const struct str derived = gw_object_name(
-	    m->a, str_c(m->ct->table.name), col->name, GW_NOT_NULL_LABEL);
-
-	if (c->no_inherit) {
-		note_not_null_check(m, col, *c);
-		return NULL;
-	}
-	col->flags |= CL_COL_NOT_NULL;
-	if (m->p->env.postgres < 18)
-		return NULL;
-	if (c->name && name.len && !str_eq(name, str_c(c->name)) &&
-	    !str_eq(name, derived) && !m->ct->n_likes)
-		return ERR(m->a, ERRCODE_SYNTAX_ERROR,
-		    "conflicting not-null constraint names \"%.*s\" and \"%s\"",
-		    STR_FMT(name), c->name);
-	if (c->name || (!name.len && m->t->n_parents))
-		gw_not_null_set(m->a, col, GW_NOT_NULL_NAME,
-		    c->name ? str_c(c->name) : derived);
-	return NULL;
-}
-
-static struct err *
-set_not_null_named(
-    struct making *m, const char *name, const struct sql_constraint *c)
-{
-	const uint32_t i = find_column(m, name);
-
-	if (i == UINT32_MAX)
-		return ERR(m->a, ERRCODE_UNDEFINED_COLUMN,
-		    "column \"%s\" of relation \"%s\" does not exist", name,
-		    m->ct->table.name);
-	return set_not_null(m, &m->columns[i], c);
-}
-
-/* Rows store NULL for a virtual column, so its NOT NULL becomes a check. */
-static void
-move_not_null_of_virtual(struct making *m)
-{
-	for (struct cl_column *c = m->columns; c < m->columns + m->t->n_columns;
-	     c++) {
-		const struct str name = gw_not_null_detail(c, GW_NOT_NULL_NAME);
-
-		if (!c->is_virtual || !(c->flags & CL_COL_NOT_NULL))
-			continue;
-		note_not_null_check(m, c,
-		    (struct sql_constraint){
-			.name = name.len ? arena_cstr(m->a, name) : NULL});
-		c->flags &= ~CL_COL_NOT_NULL;
-		c->not_null = STR_NONE;
-	}
-}
-
-/* Once the table has all its columns and checks. */
-static struct err *
-name_not_nulls(struct making *m)
-{
-	const struct cl_table shape = {.name = m->t->name,
-	    .pkey_name = m->t->pkey_name,
-	    .columns = m->columns,
-	    .n_columns = m->t->n_columns,
-	    .checks = m->t->checks,
-	    .n_checks = m->t->n_checks,
-	    .parents = m->t->parents,
-	    .n_parents = m->t->n_parents};
-	struct gw_not_nulls all;
-
-	if (m->p->env.postgres < 18)
-		return NULL;
-	all = gw_not_nulls_of(m->a, m->p->env.catalog, &shape);
-	for (const struct gw_not_null *x = all.items; x < all.items + all.n;
-	     x++) {
-		const struct str name =
-		    gw_not_null_detail(x->column, GW_NOT_NULL_NAME);
-
-		if (x->check && x->check->no_inherit &&
-		    (x->column->flags & CL_COL_NOT_NULL || x->n_parents))
-			return ERR(m->a, ERRCODE_SYNTAX_ERROR,
-			    "conflicting NO INHERIT declarations for not-null "
-			    "constraints on column \"%.*s\"",
-			    STR_FMT(x->column->name));
-		if (!x->check && name.len && !str_eq(name, x->name))
-			return ERR(m->a, ERRCODE_DUPLICATE_OBJECT,
-			    "constraint \"%.*s\" for relation \"%.*s\" already "
-			    "exists",
-			    STR_FMT(name), STR_FMT(shape.name));
-	}
-	if (!m->ct->partition_of)
-		gw_not_null_keep_names(m->a, &m->p->env, &shape, m->columns);
-	return NULL;
-}
-
 /* ---- a column's definition ---- */
 
 static struct err *
@@ -449,7 +308,7 @@ column_constraint(
 		*null = true;
 		return NULL;
 	case SQL_CON_NOT_NULL:
-		return set_not_null(m, col, c);
+		return gw_making_not_null(m, col, c);
 	case SQL_CON_DEFAULT:
 		if (col->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
 			return twice(
@@ -1134,9 +993,9 @@ table_constraint(struct making *m, const struct sql_constraint *c)
 	if (c->kind == SQL_CON_FOREIGN_KEY)
 		return add_foreign(m, c, NULL);
 	if (c->kind == SQL_CON_NOT_NULL)
-		return set_not_null_named(m, c->columns[0], c);
+		return gw_making_not_null_named(m, c->columns[0], c);
 	for (uint32_t i = 0; c->temporal == 'p' && i < c->n_columns; i++)
-		TRY(set_not_null_named(
+		TRY(gw_making_not_null_named(
 		    m, c->columns[i], &(struct sql_constraint){0}));
 	/* It is added to the new table, in the same transaction. */
 	if (c->kind == SQL_CON_EXCLUDE)
@@ -1261,9 +1120,9 @@ describe(struct making *m)
 		    "a nondeterministic collation in the series key");
 	if (series)
 		TRY(make_series(m));
-	move_not_null_of_virtual(m);
+	gw_making_virtual_not_nulls(m);
 	TRY(make_checks(m));
-	TRY(name_not_nulls(m));
+	TRY(gw_making_name_not_nulls(m));
 	for (uint32_t i = 0; i < ct->options.n; i++)
 		TRY(read_option(m, &ct->options.items[i]));
 	/* Also where it names the whole key. */

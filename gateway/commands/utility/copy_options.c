@@ -367,6 +367,7 @@ gw_copy_options(struct arena *a, const struct sql_copy *copy,
 	if (out->opts.binary)
 		out->charset = client;
 	TRY(settle_syntax(&r));
+	out->opts.no_marker = out->opts.csv && out->postgres >= 18;
 	TRY(read_force(&r, &forces[0], &out->opts.force_quote));
 	TRY(read_force(&r, &forces[1], &out->opts.force_not_null));
 	TRY(read_force(&r, &forces[2], &out->opts.force_null));

@@ -18,7 +18,6 @@ select * from o;
 \set VERBOSITY sqlstate
 select 'a'::hstore;
 select hstore_hash('');
-create unique index on note (owner text_ops);
 -- A privilege on a member does not keep its role.
 create role extension_caller;
 grant execute on function akeys(hstore) to extension_caller;

@@ -18,6 +18,7 @@ select min(b), max(b), min((n, b)), max((n, b)) from (values (1, '\x02'::bytea),
 select gamma(6), round(gamma(0.5)::numeric, 8), round(lgamma(20)::numeric, 8), gamma('infinity');
 select gamma(-2);
 select to_number('MMXXVII', 'RN'), to_number('xiv', 'rn'), extract(week from interval '-15 days');
+select extract(quarter from i), date_part('qtr', i), extract(month from i) from unnest('{-1 mon,-4 mon,-12 mon,5 mon}'::interval[]) i;
 select to_number('IIII', 'RN');
 select 'null'::jsonb::int, 'null'::jsonb::bool, '2'::jsonb::numeric, jsonb_strip_nulls('[null, {"a": null}]', true),
   json_strip_nulls('[1, null]', strip_in_arrays => false);
@@ -76,3 +77,6 @@ select pg_clear_relation_stats('public', 't');
 reset role;
 drop owned by functions_18_writer;
 drop role functions_18_writer;
+create table line (s text);
+\copy line from program 'printf "a\\n\\\\.\\nb\\n"' csv
+select count(*) from line;

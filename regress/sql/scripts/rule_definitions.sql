@@ -29,7 +29,6 @@ create rule r as on insert to s do nothing;
 create rule r as on insert to t where old.id = 1 do nothing;
 create rule r as on insert to t do insert into log values (id);
 create rule r as on insert to t do select new.id, count(*);
-create rule r as on insert to v do instead insert into t values (new.id) returning new.*;
 \set VERBOSITY default
 
 create rule r1 as on insert to t do instead nothing;

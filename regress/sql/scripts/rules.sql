@@ -35,17 +35,17 @@ create table box (id int primary key);
 create rule i as on insert to box do also insert into seen values ('insert', (select count(*) from box));
 create rule d as on delete to box do also insert into seen values ('delete', (select count(*) from box));
 insert into box values (1), (2), (3);
-select * from seen;
+select * from seen order by n;
 truncate seen;
 -- The target is joined only if the rule or WHERE reads it.
 delete from box where id > 1;
-select * from seen;
+select * from seen order by n;
 truncate seen;
 insert into box values (2), (3);
 truncate seen;
 delete from box;
 delete from box;
-select * from seen;
+select * from seen order by n;
 
 -- Each reference to NEW evaluates its expression again.
 create table ticket (id serial primary key, note text);

@@ -1,9 +1,9 @@
 /* Computes RETURNING, and keeps its rows.
  *
- * If the list has OLD or NEW (sql/bind/modify/row_sides.h), it is computed over
+ * If the list has OLD or NEW (sql/bind/row_sides.h), it is computed over
  * a wider row: the usual one, the same with the old version of the target, and
  * for each side whether the row exists there. */
-#include "sql/bind/modify/row_sides.h"
+#include "sql/bind/row_sides.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/spill/store.h"

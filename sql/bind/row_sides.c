@@ -1,4 +1,4 @@
-#include "sql/bind/modify/row_sides.h"
+#include "sql/bind/row_sides.h"
 
 #include "sql/bind/stored.h"
 #include "sql/bind/version.h"

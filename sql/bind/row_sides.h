@@ -3,8 +3,8 @@
  * A reference is bound as the same reference to the target, inside a marker. So
  * privileges and the choice of columns to read need no further rule. The
  * executor replaces the markers (sql/exec/modify/returning.c). */
-#ifndef SQL_BIND_MODIFY_ROW_SIDES_H
-#define SQL_BIND_MODIFY_ROW_SIDES_H
+#ifndef SQL_BIND_ROW_SIDES_H
+#define SQL_BIND_ROW_SIDES_H
 
 #include "sql/bind/bind_int.h"
 

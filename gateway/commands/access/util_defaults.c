@@ -156,6 +156,11 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 	TRY(find_key(p, x, &key));
 	switch (x->set.kind) {
 	case SQL_SET_RESET_ALL:
+		if (!key.role && key.database && gw_session_info(s).superuser)
+			TRY(gw_check_database_version(p->arena, p->env.catalog,
+			    key.database,
+			    cl_cluster_postgres(
+				cl_catalog_cluster(p->env.catalog))));
 		return gw_ddl_reset_defaults(&p->stmt, p->arena, key,
 		    gw_session_info(s).superuser ? decides_names
 						 : gw_setting_needs_superuser);

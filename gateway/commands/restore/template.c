@@ -5,6 +5,7 @@
 
 #include "cluster/catalog_link.h"
 #include "cluster/options.h"
+#include "cluster/postgres_version.h"
 #include "expr/name_settings.h"
 #include "expr/new_names.h"
 #include "expr/seq_row.h"
@@ -14,6 +15,7 @@
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_catalog.h"
 #include "gateway/schema/pending.h"
+#include "gateway/schema/version.h"
 #include "gateway/sequence/sequence.h"
 #include "gateway/session/activity.h"
 #include "gateway/worker/access.h"
@@ -311,7 +313,7 @@ await_sessions(struct gw_portal *p, const struct cl_object *template)
 }
 
 /* A copy has no other setting of its template, but its objects keep their
- * names. */
+ * names, and may need version 18. */
 static void
 inherit_names(struct arena *a, const struct cl_catalog *c, uint32_t template,
     struct cl_database *db)
@@ -321,6 +323,10 @@ inherit_names(struct arena *a, const struct cl_catalog *c, uint32_t template,
 	if (names.len)
 		db->settings = cl_options_set(
 		    a, db->settings, STR(EX_OVERRIDABLE_NAMES), names);
+	if (gw_database_version(a, c, template) == 18 &&
+	    cl_cluster_postgres(cl_catalog_cluster(c)) != 18)
+		db->settings = cl_options_set(
+		    a, db->settings, STR(CL_VERSION_SETTING), STR("18"));
 }
 
 struct err *

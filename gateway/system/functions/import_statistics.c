@@ -393,7 +393,8 @@ by_value(const void *left, const void *right)
 	    *(const struct val *)left, *(const struct val *)right);
 }
 
-/* The source may have had another collation, so this sorts them by bytes. */
+/* The source may have had another collation. The planner uses only a histogram
+ * in the order of bytes, so only that one is sorted again. */
 static struct err *
 read_bounds(struct import *x, struct sql_distribution *d)
 {
@@ -406,11 +407,11 @@ read_bounds(struct import *x, struct sql_distribution *d)
 	if (!values || n < 2)
 		return NULL;
 	sorted = arena_dup(x->arena, values, n * sizeof *values);
-	guard_sort(sorted, n, sizeof *sorted, by_value);
+	if (!ex_type_is_collatable(d->type) ||
+	    ex_collation_orders_bytes(d->collation))
+		guard_sort(sorted, n, sizeof *sorted, by_value);
 	d->bounds = sorted;
 	d->n_bounds = n;
-	if (ex_type_is_collatable(d->type))
-		(void)ex_collation_find(STR("C"), &d->collation);
 	return NULL;
 }
 
@@ -425,7 +426,9 @@ import_column(struct import *x)
 	if (!is_kept(x) || x->table->open || c->is_virtual)
 		return NULL;
 	old = sql_statistics_column(&x->statistics, c->id);
-	d = old ? old->values : (struct sql_distribution){.type = c->type};
+	d = old ? old->values
+		: (struct sql_distribution){
+		      .type = c->type, .collation = c->collation};
 	read_number(x, NULLS, 0, 1, &d.nulls);
 	read_number(x, DISTINCT, -1, FLT_MAX, &d.distinct);
 	read_number(x, CORRELATION, -1, 1, &d.correlation);

@@ -49,6 +49,9 @@ select pg_restore_attribute_stats('schemaname', 'public', 'relname', 't', 'attna
 from unnest(array['a', 'b']) c;
 select pg_restore_attribute_stats('schemaname', 'public', 'relname', 't', 'attname', 'a', 'inherited', false, 'nonsense', 1);
 select pg_restore_relation_stats('schemaname', 'public', 'relname', 'absent');
+select pg_restore_attribute_stats('schemaname', 'public', 'relname', 't', 'attname', 'b', 'inherited', false,
+  'histogram_bounds', '{a,b,c}'::text);
+select null_frac, histogram_bounds from pg_stats where tablename = 't' and attname = 'b';
 select pg_clear_attribute_stats('public', 't', 'b', false);
 alter table t add primary key (b);
 select attname, null_frac, n_distinct, most_common_vals from pg_stats where tablename = 't';

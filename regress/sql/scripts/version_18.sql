@@ -26,6 +26,13 @@ select conname from pg_constraint where conrelid = 't'::regclass order by 1;
 alter table t add b int generated always as (a + 1);
 \set VERBOSITY sqlstate
 alter database :db set skaidb.postgres_version = 17;
+alter database :db reset all;
+\connect postgres
+create database version_18_copy template :db;
+\connect version_18_copy
+show skaidb.postgres_version;
+\connect :db
+drop database version_18_copy;
 alter table t drop b;
 alter database :db set skaidb.postgres_version = 17;
 -- What is not supported says so.

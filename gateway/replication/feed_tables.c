@@ -220,7 +220,8 @@ describe_table(struct gw_feed_state *feed, struct gw_feed_epoch *epoch,
 	t.stored = &o->u.table;
 	if (!cover(&t, &feed->f.output, &epoch->env, &c))
 		return NULL;
-	t.shown = (struct gw_shown_table){.env = &epoch->env, .table = c.as};
+	t.shown.env = &epoch->env;
+	t.shown.table = c.as;
 	map_columns(&t, c.entry);
 	choose_identity(&t, feed);
 	return arena_dup(epoch->arena, &t, sizeof t);

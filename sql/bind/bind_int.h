@@ -55,6 +55,8 @@ struct sql_query {
 	struct expr *where;
 	/* WHERE of a SELECT as written, for score() in the select list. */
 	const struct sql_expr *written_where;
+	bool writes_sets; /* GROUP BY has grouping sets; known before it is
+			     bound */
 	bool grouped;
 	bool partial; /* the group row is the groups, then partial states */
 	uint32_t n_groups;

@@ -182,6 +182,10 @@ bind_plain(struct sql_bind *b, struct sql_scope *outer,
 
 	if (b->rule_rows && b->rule_rows->reader == s)
 		sql_join_rule_rows(b, q, b->rule_rows);
+	for (uint32_t i = 0; i < s->group.n; i++)
+		q->writes_sets |=
+		    s->group.items[i]->kind == SQL_E_CALL &&
+		    s->group.items[i]->u.call->form >= SQL_CALL_ROLLUP;
 	TRY(sql_bind_from(b, &scope, s->from, s->n_from));
 	q->written_where = s->where;
 	TRY(sql_declare_windows(b, q, s));

@@ -80,6 +80,17 @@ row_guard(struct sql_bind *b, struct sql_query *q, const struct sql_rel *r)
 	return NULL;
 }
 
+/* A true condition that differs for each column. It keeps grouping sets and
+ * updatable views from taking the column for an equal expression. */
+static struct expr *
+identity_of(struct arena *a, const struct cl_column *c)
+{
+	struct expr *id = ex_const(a, val_int(EX_INT4, c->id));
+
+	return ex_op(
+	    a, EX_IS_NOT_NULL, EX_BOOL, arena_dup(a, &id, sizeof id), 1);
+}
+
 struct expr *
 sql_virtual_column_expr(
     struct sql_bind *b, struct sql_query *q, struct sql_rel *r, uint32_t col)
@@ -93,10 +104,8 @@ sql_virtual_column_expr(
 	if (failed)
 		return failure(a, c->type, failed);
 	e = over_base_row(b, q, r, t, e);
-	/* GROUP BY and updatable views must not take it for its input. */
-	if (e->node == EX_COLUMN)
-		e = ex_op(
-		    a, EX_COALESCE, e->type, arena_dup(a, &e, sizeof e), 1);
+	if (q->writes_sets || e->node == EX_COLUMN)
+		e = sql_only_if(a, identity_of(a, c), e);
 	e = arena_dup(a, sql_only_if(a, row_guard(b, q, r), e), sizeof *e);
 	e->typmod = c->typmod;
 	return e;
@@ -144,6 +153,15 @@ sql_refuse_virtual(struct arena *a, const struct cl_column *c, const char *what)
 		   : NULL;
 }
 
+static bool
+has_whole_row(
+    struct arena *a, const struct cl_table *t, const struct sql_expr *e)
+{
+	return sql_expr_has_star(a, e) ||
+	       (!cl_table_column(t, t->name) &&
+		   sql_expr_find_column(a, e, arena_cstr(a, t->name)));
+}
+
 struct err *
 sql_refuse_virtual_in(struct arena *a, const struct cl_table *t,
     const struct sql_expr *e, const char *what)
@@ -152,7 +170,7 @@ sql_refuse_virtual_in(struct arena *a, const struct cl_table *t,
 	     e && c < t->columns + t->n_columns; c++)
 		if (c->is_virtual && sql_column_visible(c) &&
 		    (sql_expr_find_column(a, e, arena_cstr(a, c->name)) ||
-			sql_expr_has_star(a, e)))
+			has_whole_row(a, t, e)))
 			return sql_refuse_virtual(a, c, what);
 	return NULL;
 }

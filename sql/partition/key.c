@@ -8,6 +8,7 @@
 #include "sql/bind/equality.h"
 #include "sql/bind/locale.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/virtual_column.h"
 #include "sql/partition/tree.h"
 
 #include <strings.h>
@@ -110,6 +111,7 @@ check_element(struct sql_ectx *c, const struct cl_table *t,
 				"Column \"%.*s\" is a generated column.",
 				STR_FMT(t->columns[i].name)),
 			    el->position);
+	TRY(sql_refuse_virtual_in(a, t, tree, "partition keys"));
 	if (!ex_folds_to_immutable(e))
 		return ERR(a, BAD_KEY,
 		    "functions in partition key expression must be marked "

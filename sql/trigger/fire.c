@@ -54,7 +54,7 @@ is_regenerated(struct sql_triggers *ts, const struct cl_column *c)
 	for (uint32_t i = 0; i < ts->table->n_columns; i++)
 		assigned[i] = is_assigned(ts, i);
 	/* An error in the expression is reported with the first row. */
-	return sql_generated_bind(a, env, ts->table, c, &e) ||
+	return sql_generation_bind(a, env, ts->table, c, &e) ||
 	       sql_is_regenerated(a, env->catalog, ts->table, c, e, assigned);
 }
 

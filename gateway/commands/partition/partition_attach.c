@@ -7,6 +7,7 @@
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/routine/trigger.h"
+#include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/not_null.h"
@@ -112,6 +113,10 @@ struct err *
 gw_check_child(
     struct gw_edit *e, const struct cl_table *parent, const struct cl_table *t)
 {
+	if (parent->partitioning.strategy &&
+	    gw_temporal_primary(e->env.catalog, parent) &&
+	    cl_table_primary(e->env.catalog, t, &(struct cl_primary){0}))
+		return gw_second_key(e->a, t);
 	for (uint32_t i = 0; parent->partitioning.strategy && i < t->n_columns;
 	     i++)
 		if (sql_column_visible(&t->columns[i]))

@@ -226,13 +226,42 @@ is_virtual(const struct gw_alter_run *x, const char *name)
 	return c && c->is_virtual;
 }
 
-static void
+/* A dump of version 18 gives every descendant the NOT NULL of its parent, so
+ * ONLY must not leave one without it. */
+static struct err *
+check_descendants(struct gw_alter_run *x, const char *name)
+{
+	const struct cl_column *own = cl_table_column(x->t, str_c(name));
+	const struct cl_table **all;
+	uint32_t n;
+
+	if (!x->stmt->only || x->p->env.postgres < 18 ||
+	    (own && own->flags & CL_COL_NOT_NULL))
+		return NULL;
+	all = cl_descendants(x->a, x->p->env.catalog, x->t, &n);
+	for (uint32_t i = 1; i < n; i++) {
+		const struct cl_column *c =
+		    cl_table_column(all[i], str_c(name));
+
+		if (c && !(c->flags & CL_COL_NOT_NULL))
+			return ERR(x->a, BAD_TABLE,
+			    "constraint must be added to child tables too");
+	}
+	return NULL;
+}
+
+static struct err *
 validate(struct gw_alter_run *x, const struct gw_not_null *own)
 {
-	if (own->check && (own->check->no_inherit || own->column->is_virtual))
+	const bool alone = own->check && own->check->no_inherit;
+
+	if (!alone && !(own->check && own->check->validated))
+		TRY(check_descendants(x, arena_cstr(x->a, own->column->name)));
+	if (alone || (own->check && own->column->is_virtual))
 		append_named(x, SQL_ALTER_VALIDATE, own->name);
 	else
 		append_named(x, SQL_ALTER_SET_NOT_NULL, own->column->name);
+	return NULL;
 }
 
 static struct err *
@@ -266,10 +295,10 @@ add(struct gw_alter_run *x, const struct gw_not_null *own,
 {
 	if (own) {
 		TRY(check_repeats(x, own, &c));
-		if (!own->check)
-			validate(x, own);
-		return NULL;
+		return own->check ? NULL : validate(x, own);
 	}
+	if (!c.no_inherit)
+		TRY(check_descendants(x, column));
 	if (!c.no_inherit && !c.not_valid && !is_virtual(x, column)) {
 		append(x, (struct sql_alter_cmd){SQL_ALTER_SET_NOT_NULL,
 			      .name = column, .word = c.name});
@@ -342,8 +371,13 @@ translate_set(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	if (!own)
 		return add(x, NULL,
 		    (struct sql_constraint){.no_inherit = alone}, cmd->name);
-	validate(x, own);
-	return NULL;
+	if (own->check && own->check->no_inherit && !x->stmt->only &&
+	    cl_has_inheritors(x->p->env.catalog, x->t))
+		return ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot change NO INHERIT status of NOT NULL constraint "
+		    "\"%.*s\" on relation \"%.*s\"",
+		    STR_FMT(own->name), STR_FMT(x->t->name));
+	return validate(x, own);
 }
 
 struct err *
@@ -362,6 +396,11 @@ gw_not_null_translate(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		if (c->kind == SQL_CON_NOT_NULL)
 			return add(x, subject_of(x, cmd, c->columns[0]), *c,
 			    c->columns[0]);
+		for (uint32_t i = 0;
+		     (c->kind == SQL_CON_PRIMARY_KEY || c->temporal == 'p') &&
+		     i < c->n_columns;
+		     i++)
+			TRY(check_descendants(x, c->columns[i]));
 		for (uint32_t i = 0; c->temporal == 'p' && i < c->n_columns;
 		     i++)
 			append_named(
@@ -377,8 +416,7 @@ gw_not_null_translate(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	case SQL_ALTER_VALIDATE:
 		if (!(own = subject_of(x, cmd, NULL)))
 			break;
-		validate(x, own);
-		return NULL;
+		return validate(x, own);
 	default:
 		break;
 	}

@@ -1,6 +1,7 @@
 #include "gateway/commands/view/rule.h"
 
 #include "cluster/oid.h"
+#include "gateway/commands/define/define.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/depend.h"
@@ -166,7 +167,7 @@ gw_util_rule(struct gw_session *s, struct gw_portal *p)
 	if (c.skipped)
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 		    "rule \"%s\" for relation \"%s\" does not exist, skipping",
-		    c.stmt->name, name->name);
+		    c.stmt->name, gw_written_name(p->arena, name));
 	return NULL;
 }
 

@@ -325,8 +325,10 @@ elements_of(struct import *x, unsigned field, struct val array, uint32_t *n)
 		if (values[i].null)
 			values = NULL;
 	if (!values)
-		SKIP(x, "argument \"%s\" must be a list without null values",
-		    x->fields[field].name);
+		SKIP(x,
+		    "argument \"%s\" must be a list of up to %u values that "
+		    "are not null",
+		    x->fields[field].name, VALUES_MAX);
 	return values;
 }
 

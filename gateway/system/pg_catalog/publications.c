@@ -124,7 +124,10 @@ emit_table(struct gw_fill *f, const struct cl_object *pub,
 
 	for (uint32_t i = 0; i < t->n_columns; i++)
 		if (cl_table_column(t, t->columns[i].name) == &t->columns[i] &&
-		    cl_entry_lists(how->entry, t->columns[i].id))
+		    cl_entry_lists(how->entry, t->columns[i].id) &&
+		    (f->env->postgres < 18 ||
+			cl_column_is_published(
+			    &t->columns[i], pub->u.publication.generated)))
 			names[n++] = t->columns[i].name;
 	gw_set_str(f, "pubname", pub->u.publication.name);
 	gw_set_str(f, "schemaname", sql_schema_name(f->catalog, t->schema));

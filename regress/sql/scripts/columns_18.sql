@@ -51,6 +51,27 @@ create table log (was int, now int);
 create rule logs as on update to t do also insert into log values (old.twice, new.twice);
 update t set amount = 20 where id = 4;
 table log;
+-- A virtual column is not the same as an equal expression.
+create table g (a int, v int generated always as (a * 2), w int generated always as (a * 2), k int generated always as (5));
+insert into g values (1), (2);
+select v, a * 2 from g group by rollup (v), a order by 1, 2;
+select v, w, grouping(v, w) from g group by grouping sets (v, w) order by 1, 2;
+select k, 5 from g group by rollup (k) order by 1;
+create unique index on g (((g).v));
+create function note() returns trigger language plpgsql as $$ begin insert into log values (0, 0); return null; end $$;
+create trigger notes after update of v on g for each row execute function note();
+update g set a = 3 where a = 2;
+select count(*) from log where was = 0;
+-- Only stored columns are published, and only on request.
+create publication plain for table t;
+create publication computed for table t with (publish_generated_columns = stored);
+select pubname, attnames from pg_publication_tables order by 1;
+select count(*) from pg_create_logical_replication_slot('columns_18', 'pgoutput');
+insert into t values (5, 43);
+select name, (select bool_or(position('-43' in data) > 0)
+  from pg_logical_slot_peek_binary_changes('columns_18', null, null, 'proto_version', '1', 'publication_names', name))
+from unnest(array['computed', 'plain']) name order by 1;
+select count(*) from pg_drop_replication_slot('columns_18');
 -- A row that moves to another partition.
 create table p (k int, v text) partition by list (k);
 create table p1 partition of p for values in (1);

@@ -37,6 +37,14 @@ update t set a = 0;
 alter table t validate constraint a_needed;
 table shown;
 drop table t;
+-- ONLY cannot leave a child without its parent's NOT NULL.
+create table above (a int, b int);
+create table below () inherits (above);
+insert into below values (null);
+alter table above add not null a not valid;
+alter table only above validate constraint above_a_not_null;
+alter table only above add not null b;
+drop table above, below;
 -- NOT ENFORCED records a constraint, and nothing relies on it.
 create table p (id int primary key);
 create table c (n int constraint positive check (n > 0) not enforced,

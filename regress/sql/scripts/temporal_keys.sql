@@ -64,3 +64,7 @@ insert into unit values (3, '{[1,2]}', 1);
 insert into unit values (null, '{}', null);
 delete from unit where valid = '{(1,2)}';
 delete from unit;
+-- A partition cannot get a second primary key.
+create table stay (id int, valid int4range, primary key (id, valid without overlaps)) partition by list (id);
+create table stay_1 (id int, valid int4range, primary key (id, valid));
+alter table stay attach partition stay_1 for values in (1);

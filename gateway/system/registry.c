@@ -102,8 +102,9 @@ add_relation(const struct gw_relation *def)
 	add_columns(s, def->columns);
 	s->row_type = def->row_type;
 	s->array_type = def->array_type;
-	if (s->schema && !s->row_type && !def->since) {
-		s->row_type = sql_system_row_define(&s->table, s->schema);
+	if (s->schema && !s->row_type) {
+		s->row_type = sql_system_row_define(
+		    &s->table, s->schema, def->since != 0);
 		s->array_type = s->row_type | EX_USER_ARRAY;
 	}
 }

@@ -46,7 +46,7 @@ struct gw_relation {
 	bool is_table;   /* pg_class shows a table instead of a view */
 	bool shared;     /* the same in all databases */
 	bool restricted; /* only superusers may read it */
-	/* The first version that has it, if not 15. It then has no row type. */
+	/* The first version that has it, if not 15. */
 	uint32_t since;
 	/* Its column with passwords, which only superusers and their views may
 	 * read. */

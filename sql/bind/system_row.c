@@ -9,12 +9,15 @@
 
 static struct cl_object types[TYPES_MAX];
 static struct cl_column fields[FIELDS_MAX];
+static bool versioned[TYPES_MAX];
 static uint32_t n_types, n_fields;
 
 uint32_t
-sql_system_row_define(const struct sql_virtual *view, uint32_t schema)
+sql_system_row_define(
+    const struct sql_virtual *view, uint32_t schema, bool later)
 {
 	ASSERT(n_types < TYPES_MAX && n_fields + view->n_columns <= FIELDS_MAX);
+	versioned[n_types] = later;
 	types[n_types] = (struct cl_object){CL_TYPE, view->oid,
 	    .u.type = {view->oid, schema, CL_ROLE_POSTGRES, str_c(view->name),
 		CL_COMPOSITE, .n_fields = view->n_columns,
@@ -42,9 +45,11 @@ sql_system_row_find(
 {
 	const struct sql_virtual *view =
 	    env->find_virtual ? env->find_virtual(a, env, name) : NULL;
+	const struct cl_object *o = view ? row_type_of(view->oid) : NULL;
 
-	return view && cl_has_level(env->catalog, CL_FEATURE_SYSTEM_TYPES)
-		   ? row_type_of(view->oid)
+	return o && !versioned[o - types] &&
+		       cl_has_level(env->catalog, CL_FEATURE_SYSTEM_TYPES)
+		   ? o
 		   : NULL;
 }
 
@@ -54,7 +59,7 @@ sql_system_row_in(const struct cl_catalog *c, uint32_t schema, struct str name)
 	if (schema == SQL_SCHEMA_CATALOG && !str_has_prefix(name, STR("pg_")))
 		return 0;
 	for (uint32_t i = 0; i < n_types; i++)
-		if (types[i].u.type.schema == schema &&
+		if (!versioned[i] && types[i].u.type.schema == schema &&
 		    str_eq(types[i].u.type.name, name) &&
 		    cl_has_level(c, CL_FEATURE_SYSTEM_TYPES))
 			return sql_type_oid(&types[i]);

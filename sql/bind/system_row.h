@@ -5,8 +5,11 @@
 
 #include "sql/sql.h"
 
-/* Defines the row type of a view, and returns its OID. Only before main. */
-uint32_t sql_system_row_define(const struct sql_virtual *view, uint32_t schema);
+/* Defines the row type of a view, and returns its OID. Only before main.
+ * The type of a view that only `later` versions have is only listed: no name
+ * finds it. */
+uint32_t sql_system_row_define(
+    const struct sql_virtual *view, uint32_t schema, bool later);
 /* The row type of that name, or NULL. */
 const struct cl_object *sql_system_row_find(
     struct arena *a, const struct sql_env *env, const struct sql_name *name);

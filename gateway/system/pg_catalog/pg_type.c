@@ -250,7 +250,8 @@ fill_type(struct gw_fill *f)
 		if (!keyed || t->oid == oid)
 			TRY(emit_builtin(f, t));
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
-		if (!keyed || s->row_type == oid || s->array_type == oid)
+		if (gw_system_as(s, f->env->postgres) &&
+		    (!keyed || s->row_type == oid || s->array_type == oid))
 			TRY(emit_system(f, s));
 	if (keyed)
 		return NULL;

@@ -22,6 +22,7 @@ alter database :db set skaidb.postgres_version = 18;
 \connect :db
 update period set period = 1 returning enforced;
 select conname from pg_constraint where conrelid = 't'::regclass order by 1;
+select count(*) from pg_class c left join pg_type t on t.oid = reltype where relkind = 'v' and t.oid is null;
 -- The way back is refused while an object needs version 18.
 alter table t add b int generated always as (a + 1);
 \set VERBOSITY sqlstate

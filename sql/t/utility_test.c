@@ -202,7 +202,7 @@ objects_are_renamed_and_dropped(void)
 	CHECK_STR(sql_tag(one("drop cast (int as text)", SQL_STMT_DEFINE)),
 	    "DROP CAST");
 	CHECK_STR(
-	    sql_tag(one("drop rule r on s.t", SQL_STMT_DEFINE)), "DROP RULE");
+	    sql_tag(one("drop rule r on s.t", SQL_STMT_RULE)), "DROP RULE");
 }
 
 static void

@@ -193,7 +193,8 @@ static const struct sample {
 	     .n_columns = 1,
 	     .columns = sampled,
 	     .temporal = 'p'}},
-	"81 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00  9501 00 65  d102 00 70  00"},
+	"81 00 07 00 02 00 01 01 00 00 00 00 00 00 00 00  9501 00 65  d102 00 "
+	"70  00"},
     {{.kind = CL_INDEX,
 	 .u.index = {.table = 7,
 	     .state = CL_INDEX_PUBLIC,

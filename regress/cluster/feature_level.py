@@ -25,7 +25,6 @@ DEFINITIONS = (
     "create trigger same before update on t for each row "
     "execute function suppress_redundant_updates_trigger()",
     "create policy few on t using (k < 2)",
-    "create rule never as on delete to t do instead nothing",
     "alter table t enable row level security",
     "alter table t force row level security",
     "create table p (k int primary key) partition by list (k)",
@@ -329,13 +328,14 @@ def the_stored_forms_of_postgresql_17_need_level_10():
 
 
 @claim
-def version_18_and_its_stored_forms_need_level_12():
+def rules_and_the_forms_of_version_18_need_level_12():
     statements = (
         "create view a as select array_sort(array[k]) from t",
         "create index on t (crc32(k::text::bytea))",
         "create table b (s text collate pg_unicode_fast)",
         "create function f() returns int language sql begin atomic "
         "delete from t returning old.k; end",
+        "create rule never as on delete to t do instead nothing",
         "alter database postgres set skaidb.postgres_version = 18",
         "alter cluster set (postgres_version = 18)")
     with Cluster(1, 1, level=11) as cluster:

@@ -498,9 +498,9 @@ with_text_casts(struct arena *a, const struct cl_table *t,
 		struct sql_expr *e;
 
 		if (!c || !ex_is_citext(c->type) || !el->opclass ||
-		    !sql_name_listed(
-			el->opclass->name, "text_ops, text_pattern_ops, "
-					   "varchar_ops, varchar_pattern_ops"))
+		    !sql_name_listed(el->opclass->name,
+			"text_ops, text_pattern_ops, "
+			"varchar_ops, varchar_pattern_ops"))
 			continue;
 		e = NEW_N(a, struct sql_expr, 2);
 		e[1] = (struct sql_expr){.kind = SQL_E_COLUMN,

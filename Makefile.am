@@ -3,7 +3,7 @@
 ACLOCAL_AMFLAGS = -I m4
 AM_CPPFLAGS = $(WIREDTIGER_CFLAGS) \
     -D_GNU_SOURCE -include config.h -I$(top_builddir) \
-    -I$(top_srcdir) -I$(builddir) $(XML_CFLAGS) $(SK_FORTIFY)
+    -I$(top_srcdir) -I$(builddir) $(XML_CFLAGS) $(GEO_CFLAGS) $(SK_FORTIFY)
 # Errors name their source file: as it is called in the tree.
 AM_CFLAGS = $(SK_CFLAGS) $(SK_HARDEN) -fmacro-prefix-map=$(top_srcdir)/=
 AM_LDFLAGS = $(SK_HARDEN_LD)
@@ -35,7 +35,7 @@ BASE_LIBS = base/libbase.a $(LIBEVENT_LIBS) $(INIH_LIBS) $(XXHASH_LIBS) \
 CLUSTER_LIBS = cluster/libcluster.a $(BASE_LIBS) $(ZSTD_LIBS)
 EXPR_LIBS = expr/libexpr.a $(CLUSTER_LIBS) $(ICU_LIBS) $(GMP_LIBS) \
     $(PCRE2_LIBS) $(JANSSON_LIBS) $(LZ4_LIBS) $(STEMMER_LIBS) \
-    $(XCRYPT_LIBS) $(XML_LIBS) $(ZLIB_LIBS)
+    $(XCRYPT_LIBS) $(XML_LIBS) $(ZLIB_LIBS) $(GEO_LIBS)
 WIRE_LIBS = wire/libwire.a $(BASE_LIBS) $(ICU_LIBS)
 SQL_LIBS = sql/libsql.a $(EXPR_LIBS) $(PGQUERY_LIBS)
 STORAGE_LIBS = storage/libstorage.a raft/libraft.a $(EXPR_LIBS)

@@ -32,6 +32,7 @@ PKG_CHECK_MODULES([XXHASH], [libxxhash])
 PKG_CHECK_MODULES([ZSTD], [libzstd])
 PKG_CHECK_MODULES([LZ4], [liblz4])
 PKG_CHECK_MODULES([ZLIB], [zlib])
+PKG_CHECK_MODULES([GEO], [geos >= 3.11 proj >= 9.1])
 AC_CHECK_LIB([stemmer], [sb_stemmer_new], [AC_SUBST([STEMMER_LIBS], [-lstemmer])],
   [AC_MSG_ERROR([libstemmer is required (Debian: libstemmer-dev)])])
 PKG_CHECK_MODULES([PCRE2], [libpcre2-8])

@@ -370,5 +370,7 @@
 #define CL_FEATURE_RULES 12u
 /* Sessions may see version 18, and objects may have its properties. */
 #define CL_FEATURE_POSTGRES_18 12u
+/* The types, functions and indexes of the extension postgis. */
+#define CL_FEATURE_POSTGIS 12u
 
 #endif

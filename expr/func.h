@@ -7,7 +7,7 @@
 
 enum ex_volatility { EX_IMMUTABLE, EX_STABLE, EX_VOLATILE };
 
-#define EX_ARGS_MAX 8
+#define EX_ARGS_MAX 13
 /* Pseudo-type of an argument that takes any type as it is; an unknown literal
  * becomes text. */
 #define EX_ANY 2276u

@@ -38,6 +38,14 @@ enum ex_property {
 	/* It is stable here, but immutable in PostgreSQL (fold.h). */
 	EX_NEARLY_IMMUTABLE = 1 << 16,
 
+	/* Its result can differ between installations, because a library or
+	 * trigonometry computes it. No replica may derive stored data from it.
+	 */
+	EX_BY_HOST = 1 << 17,
+	/* It calls a library that runs only in the sandbox. Such a function is
+	 * EX_BY_HOST too. */
+	EX_SANDBOXED = 1 << 18,
+
 	/* The result depends on which characters are letters or have case: by
 	 * the collation of the arguments, or by the locale of the database.
 	 * Such a function has a variant (ex_utf8_variant). */

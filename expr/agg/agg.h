@@ -35,7 +35,7 @@ enum ex_window_func {
 /* The `variant` of min and max. */
 enum ex_extreme { EX_MIN = -1, EX_MAX = 1 };
 
-#define EX_AGG_ARGS_MAX   3
+#define EX_AGG_ARGS_MAX   5
 #define EX_AGG_COUNT_STAR 2803u /* the id of count(*) */
 
 struct ex_agg_ops;

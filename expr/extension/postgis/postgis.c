@@ -1,0 +1,17 @@
+/* The descriptor of postgis. */
+#include "expr/extension/postgis/postgis.h"
+#include "cluster/feature.h"
+
+#define AREA(name) extern const struct ex_funcs ex_geo_area_##name;
+#include "expr/extension/postgis/areas.def"
+#undef AREA
+
+static const struct ex_funcs *const areas[] = {
+#define AREA(name) &ex_geo_area_##name,
+#include "expr/extension/postgis/areas.def"
+#undef AREA
+};
+
+EX_EXTENSION(postgis, .name = "postgis", .version = GEO_VERSION,
+    .comment = "geometry and geography, with their functions and indexes",
+    .level = CL_FEATURE_POSTGIS, EX_WITH(areas));

@@ -258,6 +258,37 @@ not_available(struct arena *a, const char *name)
 	    "extension \"%s\" is not available", name);
 }
 
+/* PostGIS's other extensions cannot work, even if their files are present. */
+static struct err *
+refuse_companion(struct arena *a, const char *name)
+{
+	static const char *const companions[] = {"postgis_raster",
+	    "postgis_sfcgal", "postgis_tiger_geocoder", "postgis_topology"};
+
+	for (size_t i = 0; i < sizeof companions / sizeof *companions; i++)
+		if (str_has_prefix(str_c(name), str_c(companions[i])))
+			return err_detail(not_available(a, name),
+			    "The built-in postgis has geometry and geography, "
+			    "but no rasters, topologies, SFCGAL or geocoder.");
+	return NULL;
+}
+
+bool
+gw_package_is_bundled(const char *name)
+{
+	const char *file;
+
+	for (size_t at = 0;
+	     (file = gw_embedded_next(BUNDLED_SOURCE "/", &at));) {
+		struct str stem = str_c(file);
+
+		if (strip(&stem, STR(""), STR(".control")) &&
+		    str_eq(stem, str_c(name)))
+			return true;
+	}
+	return false;
+}
+
 /* Returns the next directory of *rest, then that of the bundled extensions, and
  * then an empty text. */
 static struct str
@@ -276,13 +307,15 @@ next_directory(struct str *rest, bool *at_end)
 static struct err *
 open_package(struct job *j, const char *name, struct gw_package **out)
 {
-	struct str rest = j->directories, home, text;
+	struct str rest =
+	    ex_extension_named(str_c(name)) ? STR("") : j->directories;
+	struct str home, text;
 	struct arena *a = j->arena;
 	bool at_end = false;
 
 	TRY(gw_check_extension_name(a, str_c(name)));
-	while (!ex_extension_named(str_c(name)) &&
-	       (home = next_directory(&rest, &at_end)).len) {
+	TRY(refuse_companion(a, name));
+	while ((home = next_directory(&rest, &at_end)).len) {
 		const char *file =
 		    arena_printf(a, "%.*s/%s.control", STR_FMT(home), name);
 		struct gw_package *p;
@@ -293,10 +326,7 @@ open_package(struct job *j, const char *name, struct gw_package **out)
 		*out = p = NEW(a, struct gw_package);
 		p->name = arena_strdup(a, name);
 		TRY(gw_control_parse(a, file, text, NULL, &p->control));
-		if (p->control.module_pathname &&
-		    gw_embedded(
-			arena_printf(a, BUNDLED_SOURCE "/%s.control", name),
-			&text))
+		if (p->control.module_pathname && gw_package_is_bundled(name))
 			continue;
 		p->bundled = str_eq(home, STR(BUNDLED));
 		p->directory = script_directory(a, home, p->control.directory);

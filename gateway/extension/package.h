@@ -19,6 +19,10 @@ struct gw_package {
 	struct gw_versions versions;
 };
 
+/* Whether the extension has files that are compiled in. A built-in extension
+ * may have them, for the members that SQL defines. It does not yield. */
+bool gw_package_is_bundled(const char *name);
+
 /* 0A000 if this gateway has no control file for the name. */
 struct err *gw_package_open(struct gw_stmt *s, struct arena *a,
     const char *name, struct gw_package **out);
@@ -53,7 +57,8 @@ struct gw_offers {
 	uint32_t n, cap;
 };
 
-/* Leaves out what needs C or has unreadable files, and the built-in names. */
+/* Leaves out what needs C or has unreadable files, and the built-in extensions
+ * without files. */
 struct err *gw_package_offers(
     struct gw_stmt *s, struct arena *a, struct gw_offers *out);
 

@@ -6,6 +6,8 @@
 #include "gateway/schema/change.h"
 #include "gateway/session/portal.h"
 
+struct ex_extension;
+
 /* The extension that a statement names, or one that CASCADE installs for it. */
 struct gw_extension_request {
 	const char *name;
@@ -33,6 +35,11 @@ struct err *gw_extension_define(
  * ch->nothing, and fails unless the request has IF NOT EXISTS. */
 struct err *gw_extension_check_new(
     struct gw_change *ch, struct gw_extension_request *r);
+/* Checks that the built-in members of x fit into the schema of the new
+ * extension `def`, and gives them their initial privileges. */
+struct err *gw_extension_admit_members(struct gw_change *ch,
+    const struct sql_env *env, const struct ex_extension *x,
+    struct cl_extension *def);
 struct err *gw_extension_missing(
     struct arena *a, struct str required, bool creating);
 struct err *gw_extension_no_path(

@@ -1,5 +1,6 @@
 /* Installs and updates an extension from its files. Each script is one step:
  * the extension's object gets the new version, and then the script runs. */
+#include "expr/extension/extension.h"
 #include "gateway/commands/extension/extension.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/depend.h"
@@ -110,6 +111,12 @@ decide_step(struct gw_change *ch, void *arg)
 	if (old) {
 		o = *old;
 	} else {
+		const struct ex_extension *built_in =
+		    ex_extension_named(x->name);
+
+		if (built_in)
+			TRY(gw_extension_admit_members(
+			    ch, r->env, built_in, x));
 		r->def.id = o.id = x->id = cl_ddl_ids(ch->ddl, 1);
 		o.comment = str_c(s->script->control.comment);
 	}
@@ -217,6 +224,7 @@ gw_extension_install_scripted(
 	if (fixed)
 		TRY(provide_schema(p, fixed));
 	TRY(gw_extension_define(p, r, fixed ? fixed : r->schema));
+	r->env = &p->env;
 	return run_steps(p, r, scripts, &overtaken);
 }
 

@@ -33,13 +33,14 @@ read_options(struct arena *a, const struct sql_options *options,
 
 /* ---- what both kinds share ---- */
 
-/* Returns NULL unless the name is that of a built-in extension. */
+/* Returns NULL unless the name is that of a built-in extension without a
+ * script. */
 static const struct ex_extension *
 built_in(const char *name)
 {
 	const struct ex_extension *x = ex_extension_named(str_c(name));
 
-	return x && !x->variant_of ? x : NULL;
+	return x && !x->variant_of && !gw_package_is_bundled(name) ? x : NULL;
 }
 
 const struct cl_object *
@@ -139,20 +140,27 @@ gw_extension_check_new(struct gw_change *ch, struct gw_extension_request *r)
 
 /* ---- built-in extensions ---- */
 
+struct err *
+gw_extension_admit_members(struct gw_change *ch, const struct sql_env *env,
+    const struct ex_extension *x, struct cl_extension *def)
+{
+	TRY(cl_ddl_need(ch->ddl, x->level ? x->level : CL_LEVEL_9));
+	def->name = str_c(x->name);
+	TRY(sql_extension_fits(
+	    ch->arena, env, ch->catalog, def->name, def->schema));
+	if (!cl_has_level(ch->catalog, CL_FEATURE_OBJECT_DETAILS))
+		def->owner = 0;
+	def->acls = sql_members_initial_acls(ch->own, ch->catalog, def);
+	return NULL;
+}
+
 static struct err *
 add_extension(struct gw_change *ch, const struct sql_env *env,
     const struct ex_extension *x, struct cl_extension def, uint32_t *id)
 {
 	struct cl_object o = {.kind = CL_EXTENSION, .u.extension = def};
 
-	TRY(cl_ddl_need(ch->ddl, x->level ? x->level : CL_LEVEL_9));
-	TRY(sql_extension_fits(
-	    ch->arena, env, ch->catalog, str_c(x->name), def.schema));
-	if (!cl_has_level(ch->catalog, CL_FEATURE_OBJECT_DETAILS))
-		o.u.extension.owner = 0;
-	o.u.extension.name = str_c(x->name);
-	o.u.extension.acls =
-	    sql_members_initial_acls(ch->own, ch->catalog, &o.u.extension);
+	TRY(gw_extension_admit_members(ch, env, x, &o.u.extension));
 	o.comment = str_c(x->comment);
 	*id = o.id = o.u.extension.id = cl_ddl_ids(ch->ddl, 1);
 	cl_ddl_create(ch->ddl, &o);
@@ -237,7 +245,7 @@ gw_extension_create(struct gw_portal *p, struct gw_extension_request *r)
 	return NULL;
 }
 
-/* A built-in extension has one version. */
+/* Without scripts, an extension has one version. */
 static struct err *
 update(struct gw_portal *p, struct gw_extension_request *r)
 {

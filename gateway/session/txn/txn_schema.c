@@ -1,4 +1,5 @@
 #include "gateway/session/txn/txn_schema.h"
+#include "gateway/extension/package.h"
 
 #include "base/mutate.h"
 #include "expr/extension/extension.h"
@@ -35,7 +36,8 @@ gw_txn_needs_block(const struct sql_stmt *stmt)
 		return stmt->u.define->kind == SQL_DEF_TS_CONFIG ||
 		       stmt->u.define->kind == SQL_DEF_TS_DICTIONARY;
 	case SQL_STMT_EXTENSION: /* it may run scripts */
-		return !ex_extension_named(str_c(stmt->u.extension.name));
+		return !ex_extension_named(str_c(stmt->u.extension.name)) ||
+		       gw_package_is_bundled(stmt->u.extension.name);
 	case SQL_STMT_REFRESH:
 	case SQL_STMT_ALTER_TYPE:
 	case SQL_STMT_ALTER_SEQUENCE:

@@ -39,7 +39,7 @@ set_config(struct gw_fill *f, struct str list)
 	gw_set_strs(f, "extcondition", conditions, n);
 }
 
-/* `x` is NULL unless the extension is built in, and `o` is NULL for plpgsql. */
+/* `x` is NULL if the extension has scripts, and `o` is NULL for plpgsql. */
 static struct err *
 emit_extension(
     struct gw_fill *f, const struct cl_object *o, const struct ex_extension *x)
@@ -72,7 +72,7 @@ fill_extension(struct gw_fill *f)
 	const struct cl_object *o;
 
 	for (size_t i = 0; (x = ex_extension_at(i)); i++)
-		if (is_installed(f, x))
+		if (is_installed(f, x) && !gw_package_is_bundled(x->name))
 			TRY(emit_extension(
 			    f, sql_extension_installed(f->env, x), x));
 	for (size_t at = 0; (o = next_extension(f, &at));)
@@ -212,13 +212,20 @@ fill_package_versions(struct gw_fill *f)
 	return NULL;
 }
 
+static bool
+is_offered_without_files(const struct gw_fill *f, const struct ex_extension *x)
+{
+	return x == sql_extension_variant(f->catalog, f->env->database, x) &&
+	       !gw_package_is_bundled(x->name);
+}
+
 static struct err *
 fill_available(struct gw_fill *f)
 {
 	const struct ex_extension *x;
 
 	for (size_t i = 0; (x = ex_extension_at(i)); i++) {
-		if (x != sql_extension_variant(f->catalog, f->env->database, x))
+		if (!is_offered_without_files(f, x))
 			continue;
 		gw_set_text(f, "name", ex_extension_label(x));
 		gw_set_text(f, "default_version", x->version);
@@ -236,7 +243,7 @@ fill_versions(struct gw_fill *f)
 	const struct ex_extension *x;
 
 	for (size_t i = 0; (x = ex_extension_at(i)); i++) {
-		if (x != sql_extension_variant(f->catalog, f->env->database, x))
+		if (!is_offered_without_files(f, x))
 			continue;
 		gw_set_text(f, "name", ex_extension_label(x));
 		gw_set_text(f, "version", x->version);

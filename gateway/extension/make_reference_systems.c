@@ -1,0 +1,155 @@
+/* A program for the build: it writes the initial rows of spatial_ref_sys as a C
+ * file (reference_systems.h), from the database of the installed PROJ. It uses
+ * none of skaidb's libraries, so that their changes do not make it run again.
+ */
+#include <proj.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <zstd.h>
+
+#define SRID_MAX   998999
+#define TEXT_MAX   2048u /* the columns' length */
+#define ZSTD_LEVEL 9
+/* The number by which web maps knew EPSG:3857 before it had a code. */
+#define WEB_MERCATOR_ALIAS 900913
+
+/* The authority of each SRID, or NULL. */
+static const char *authority_of[SRID_MAX + 1];
+
+static _Noreturn void
+fail(const char *why)
+{
+	fprintf(stderr, "make_reference_systems: %s\n", why);
+	exit(1);
+}
+
+/* A code that an earlier authority has taken is left to it. A system of heights
+ * alone cannot be that of a geometry. */
+static void
+claim_codes(PJ_CONTEXT *proj, const char *authority)
+{
+	PROJ_CRS_LIST_PARAMETERS *filter =
+	    proj_get_crs_list_parameters_create();
+	PROJ_CRS_INFO **list;
+	int n = 0;
+
+	filter->allow_deprecated = true;
+	list =
+	    proj_get_crs_info_list_from_database(proj, authority, filter, &n);
+	if (!list || !n)
+		fail("PROJ's database is missing (Debian: proj-data)");
+	for (int i = 0; i < n; i++) {
+		char *end;
+		const long srid = strtol(list[i]->code, &end, 10);
+
+		if (!*end && srid > 0 && srid <= SRID_MAX &&
+		    !authority_of[srid] &&
+		    list[i]->type != PJ_TYPE_VERTICAL_CRS)
+			authority_of[srid] = authority;
+	}
+	proj_crs_info_list_destroy(list);
+	proj_get_crs_list_parameters_destroy(filter);
+}
+
+static bool
+fits(const char *text)
+{
+	return text && strlen(text) <= TEXT_MAX && !strpbrk(text, "\t\n");
+}
+
+/* WKT 1 cannot describe some systems, such as those with three axes. */
+static const char *
+wkt_of(PJ_CONTEXT *proj, const PJ *crs)
+{
+	static const char *const options[] = {"MULTILINE=NO", NULL};
+	const char *wkt = proj_as_wkt(proj, crs, PJ_WKT1_GDAL, options);
+
+	if (!fits(wkt))
+		wkt = proj_as_wkt(proj, crs, PJ_WKT2_2019_SIMPLIFIED, options);
+	return fits(wkt) ? wkt : "";
+}
+
+/* Readers of the older syntax, such as proj4js, do not expect +type=crs. */
+static void
+put_proj_text(FILE *out, PJ_CONTEXT *proj, const PJ *crs)
+{
+	const char *text = proj_as_proj_string(proj, crs, PJ_PROJ_4, NULL);
+	const char *type = fits(text) ? strstr(text, "+type=crs") : NULL;
+
+	if (type)
+		fprintf(out, "%.*s", (int)(type - text), text);
+}
+
+static void
+put_row(FILE *out, PJ_CONTEXT *proj, int srid)
+{
+	const bool alias = srid == WEB_MERCATOR_ALIAS;
+	char code[16];
+	PJ *crs;
+
+	snprintf(code, sizeof code, "%d", alias ? 3857 : srid);
+	crs = proj_create_from_database(
+	    proj, authority_of[srid], code, PJ_CATEGORY_CRS, false, NULL);
+	if (!crs)
+		return;
+	/* Clients find a system by its authority and code, so no two rows may
+	 * share them. */
+	fprintf(out, "%d\t%s\t%s\t", srid,
+	    alias ? "spatialreferencing.org" : authority_of[srid],
+	    wkt_of(proj, crs));
+	put_proj_text(out, proj, crs);
+	fputc('\n', out);
+	proj_destroy(crs);
+}
+
+static void
+print_compressed(const char *text, size_t len)
+{
+	const size_t room = ZSTD_compressBound(len);
+	unsigned char *bytes = malloc(room);
+	size_t n;
+
+	if (!bytes)
+		fail("out of memory");
+	n = ZSTD_compress(bytes, room, text, len, ZSTD_LEVEL);
+	if (ZSTD_isError(n))
+		fail(ZSTD_getErrorName(n));
+	printf("#include \"gateway/extension/reference_systems.h\"\n"
+	       "const size_t gw_reference_systems_size = %zu;\n"
+	       "const unsigned char gw_reference_systems[] = {",
+	    n);
+	for (size_t i = 0; i < n; i++)
+		printf("%s%u,", i % 32 ? "" : "\n", bytes[i]);
+	printf("};\n");
+	free(bytes);
+}
+
+int
+main(void)
+{
+	PJ_CONTEXT *proj = proj_context_create();
+	char *text = NULL;
+	size_t len = 0;
+	FILE *rows = open_memstream(&text, &len);
+
+	if (!proj || !rows)
+		fail("out of memory");
+	proj_context_set_enable_network(proj, false);
+	proj_log_level(proj, PJ_LOG_NONE);
+	claim_codes(proj, "EPSG");
+	claim_codes(proj, "ESRI");
+	authority_of[WEB_MERCATOR_ALIAS] = "EPSG";
+	for (int srid = 1; srid <= SRID_MAX; srid++)
+		if (authority_of[srid])
+			put_row(rows, proj, srid);
+	if (fclose(rows))
+		fail("out of memory");
+	print_compressed(text, len);
+	free(text);
+	proj_context_destroy(proj);
+	if (fclose(stdout))
+		fail("could not write the output");
+	return 0;
+}

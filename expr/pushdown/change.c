@@ -2,6 +2,7 @@
 
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "expr/by_host.h"
 #include "expr/datetime/infinity.h"
 #include "expr/large.h"
 #include "expr/table.h"
@@ -13,7 +14,7 @@
 bool
 ex_change_put_expr(struct buf *b, const struct expr *e)
 {
-	if (e && !ex_can_travel(e))
+	if (e && (!ex_can_travel(e) || ex_is_sandboxed(e)))
 		return false;
 	ex_encode_optional(b, e);
 	return true;
@@ -31,7 +32,8 @@ ex_change_encode(struct buf *b, const struct ex_change *c)
 	for (uint32_t i = 0; i < c->n_sets; i++) {
 		buf_varint(b, c->sets[i].column);
 		buf_u8(b, c->sets[i].generated);
-		if (!ex_change_put_expr(b, c->sets[i].e))
+		if ((c->sets[i].generated && ex_is_by_host(c->sets[i].e)) ||
+		    !ex_change_put_expr(b, c->sets[i].e))
 			return false;
 	}
 	buf_varint(b, c->n_checks);

@@ -53,9 +53,9 @@ struct ex_changed {
 };
 
 /* Appends an expression, which may be NULL, with its length. Returns false if
- * it cannot travel. */
+ * it cannot travel, or needs the sandbox. */
 bool ex_change_put_expr(struct buf *b, const struct expr *e);
-/* Returns false if an expression cannot travel. */
+/* Also returns false if a generated column depends on the host. */
 bool ex_change_encode(struct buf *b, const struct ex_change *c);
 /* Safe on any bytes. Fails as ex_decode does. */
 struct err *ex_change_decode(

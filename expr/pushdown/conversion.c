@@ -1,5 +1,6 @@
 #include "expr/pushdown/conversion.h"
 
+#include "expr/by_host.h"
 #include "expr/domain.h"
 #include "expr/index.h"
 #include "expr/large.h"
@@ -24,7 +25,9 @@ ex_conversion_encode(struct buf *b, const struct ex_conversion *c)
 		buf_varint(b, x->id);
 		buf_varint(b, x->type);
 		buf_u8(b, x->generated);
-		if (x->domain || !ex_change_put_expr(b, x->e))
+		/* Another leader may repeat a page, and must get equal rows. */
+		if (x->domain || ex_is_by_host(x->e) ||
+		    !ex_change_put_expr(b, x->e))
 			return false;
 	}
 	buf_varint(b, c->n_checks);

@@ -1,4 +1,6 @@
 /* Row changes: their encoding, and what they make of a row. */
+#include "expr/func.h"
+#include "expr/property.h"
 #include "expr/pushdown/change.h"
 
 #include "expr/pushdown/conversion.h"
@@ -146,6 +148,36 @@ whatever_is_wrong_is_declined(void)
 	calc_fini();
 }
 
+/* Whether the change is sent, and whether its SET is as a conversion. */
+static void
+check_sent(unsigned properties, bool generated, bool change, bool conversion)
+{
+	struct ex_change c = decrement();
+	struct expr call = *c.sets[0].e;
+	struct ex_func f = *call.u.func;
+	struct ex_new_column column = {2, EX_INT4, .e = &call};
+	struct buf b;
+
+	f.properties |= properties;
+	call.u.func = &f;
+	c.sets[0] = (struct ex_change_set){1, generated, &call};
+	buf_init(&b, calc_arena());
+	CHECK(ex_change_encode(&b, &c) == change);
+	CHECK(
+	    ex_conversion_encode(&b, &(struct ex_conversion){.columns = &column,
+					 .n_columns = 1}) == conversion);
+}
+
+static void
+results_that_depend_on_the_host_stay_at_the_gateway(void)
+{
+	check_sent(0, true, true, true);
+	check_sent(EX_BY_HOST, false, true, false);
+	check_sent(EX_BY_HOST, true, false, false);
+	check_sent(EX_BY_HOST | EX_SANDBOXED, false, false, false);
+	calc_fini();
+}
+
 static void
 a_conversion_keeps_its_bytes(void)
 {
@@ -180,4 +212,6 @@ CU_MAIN("expr/change",
     {"a_change_keeps_its_bytes", a_change_keeps_its_bytes},
     {"a_change_updates_inserts_or_deletes",
 	a_change_updates_inserts_or_deletes},
+    {"results_that_depend_on_the_host_stay_at_the_gateway",
+	results_that_depend_on_the_host_stay_at_the_gateway},
     {"whatever_is_wrong_is_declined", whatever_is_wrong_is_declined})

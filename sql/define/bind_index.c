@@ -1,5 +1,6 @@
 /* CREATE INDEX: columns, expressions and predicate against a table. */
 #include "cluster/catalog_kind.h"
+#include "expr/by_host.h"
 #include "expr/domain.h"
 #include "expr/extension/extension.h"
 #include "expr/fold.h"
@@ -14,17 +15,20 @@
 #include "sql/bind/equality.h"
 #include "sql/bind/literal.h"
 #include "sql/bind/locale.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
 #include "sql/bind/virtual_column.h"
 #include "sql/define/bind_opclass.h"
 #include "sql/define/column_expr.h"
+#include "sql/define/computed.h"
 
 struct indexing {
 	struct sql_bind b;
 	struct sql_scope scope;
 	const struct cl_table *t;
 	const struct sql_index_method *method;
+	enum sql_computing computing;
 	struct cl_index *out;
 	struct cl_index_column *columns;
 	uint32_t *inputs;
@@ -62,6 +66,13 @@ needs_catalog(const struct expr *e, void *arg)
 	       (e->node == EX_CALL && !ex_polymorphic_check(e));
 }
 
+static bool
+replicas_could_differ(const struct indexing *x, const struct expr *e)
+{
+	return (x->computing != SQL_COMPUTE_NONE && ex_is_by_host(e)) ||
+	       (x->computing == SQL_COMPUTE_ZONES && ex_reads_zone_rules(e));
+}
+
 /* e as bytes; `what` is "index expression" or "index predicate". If it is
  * computed (computed.h), it reads an input that has no column yet. */
 static struct err *
@@ -81,7 +92,8 @@ encode(struct indexing *x, struct expr *e, const char *what, struct str *out,
 	if (!*computed) {
 		struct expr *folded = ex_fold(&ctx, e);
 
-		*computed = sql_expr_any(folded, needs_catalog, NULL);
+		*computed = sql_expr_any(folded, needs_catalog, NULL) ||
+			    replicas_could_differ(x, folded);
 		e = *computed ? e : folded;
 	}
 	TRY(sql_expr_rewrite(x->b.arena, e, &how, &e));
@@ -531,15 +543,16 @@ refuse_virtual(struct arena *a, const struct cl_table *t,
 }
 
 struct err *
-sql_bind_index(struct arena *a, const struct sql_env *env,
+sql_bind_keys(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct sql_create_index *ci,
-    struct cl_index *out, struct str **names)
+    enum sql_computing computing, struct cl_index *out, struct str **names)
 {
 	struct indexing x = {.b = {.arena = a,
 				 .inline_all = true,
 				 .literals = map_new(a),
 				 .env = index_env(a, env, t)},
 	    .t = t,
+	    .computing = computing,
 	    .out = out};
 	uint32_t *include = NEW_N(a, uint32_t, ci->n_including + 1);
 
@@ -588,6 +601,19 @@ sql_bind_index(struct arena *a, const struct sql_env *env,
 	out->n_include = ci->n_including;
 	out->covering = ex_index_may_cover(env->catalog, t, out);
 	return NULL;
+}
+
+/* A computed index needs a rewrite of the table, with waits that a program of
+ * 0.5.0 did not meet. */
+struct err *
+sql_bind_index(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct sql_create_index *ci,
+    struct cl_index *out, struct str **names)
+{
+	return sql_bind_keys(a, env, t, ci,
+	    sql_session_is_for_11(a, env) ? SQL_COMPUTE_BY_HOST
+					  : SQL_COMPUTE_ZONES,
+	    out, names);
 }
 
 /* ---- as text ---- */

@@ -1,8 +1,10 @@
 #include "sql/define/computed.h"
 
+#include "expr/by_host.h"
 #include "expr/index.h"
 #include "expr/property.h"
 #include "sql/bind/bind_int.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/constraint/author.h"
 #include "sql/define/column_expr.h"
 
@@ -40,6 +42,25 @@ sql_table_has_computed(const struct cl_table *t)
 		if (sql_column_is_computed(t, &t->columns[i]))
 			return true;
 	return false;
+}
+
+static bool
+reads_zone_rules(struct arena *a, struct str tree)
+{
+	struct expr *e;
+
+	return tree.len && !ex_decode(a, tree, &e) && ex_reads_zone_rules(e);
+}
+
+bool
+sql_index_should_be_computed(
+    struct arena *a, const struct sql_env *env, const struct cl_index *x)
+{
+	bool reads = reads_zone_rules(a, x->where);
+
+	for (uint32_t i = 0; i < x->n_columns && !reads; i++)
+		reads = reads_zone_rules(a, x->columns[i].expr);
+	return reads && !sql_session_is_for_11(a, env);
 }
 
 static struct err *
@@ -104,7 +125,7 @@ sql_computed_attach(struct arena *a, struct cl_table *t, struct cl_index *x)
 	return err_detail(
 	    ERR(a, ERRCODE_TOO_MANY_COLUMNS,
 		"tables can have at most %d columns", CL_COLUMNS_MAX),
-	    "Each index expression that calls a stored function counts as "
+	    "Each index expression that the gateway computes counts as "
 	    "one.");
 }
 

@@ -4,13 +4,29 @@
  * calls one is *computed*: gateways evaluate its text and store the result in a
  * hidden column of the row, and the tree that the nodes get only reads that
  * column. Each such column belongs to one index. The same holds for casts to
- * domains, for functions of users' range types, and for the calls of
- * ex_is_nearly_immutable. */
+ * domains, for functions of users' range types, for the calls of
+ * ex_is_nearly_immutable, and for those of expr/by_host.h. */
 #ifndef SQL_DEFINE_COMPUTED_H
 #define SQL_DEFINE_COMPUTED_H
 
 #include "sql/routine/computed_column.h"
 #include "sql/sql.h"
+
+/* Which calls make a key computed although a node could evaluate them. */
+enum sql_computing {
+	SQL_COMPUTE_NONE, /* for statistics, which are only estimates */
+	SQL_COMPUTE_BY_HOST,
+	SQL_COMPUTE_ZONES /* also those that read a time zone's rules */
+};
+
+/* As sql_bind_index, which lets the session's compatibility level choose. */
+struct err *sql_bind_keys(struct arena *a, const struct sql_env *env,
+    const struct cl_table *t, const struct sql_create_index *ci,
+    enum sql_computing computing, struct cl_index *out, struct str **names);
+/* Whether each replica reads zone rules for the index, although the session
+ * would create it as a computed one. REINDEX converts such an index. */
+bool sql_index_should_be_computed(
+    struct arena *a, const struct sql_env *env, const struct cl_index *x);
 
 bool sql_index_is_computed(const struct cl_index *x);
 bool sql_table_has_computed(const struct cl_table *t);

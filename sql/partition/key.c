@@ -1,4 +1,5 @@
 /* Partition keys. The catalog stores a key as the text of ROW(elements). */
+#include "expr/by_host.h"
 #include "expr/fold.h"
 #include "expr/text/collation.h"
 #include "sql/ast/columns.h"
@@ -116,6 +117,11 @@ check_element(struct sql_ectx *c, const struct cl_table *t,
 		return ERR(a, BAD_KEY,
 		    "functions in partition key expression must be marked "
 		    "IMMUTABLE");
+	if (ex_is_by_host(e))
+		return err_hint(
+		    sql_unsupported_at(a, el->position,
+			"partition keys whose values can differ between hosts"),
+		    "Store the value in a column, and partition by that.");
 	if (!sql_expr_has(e, EX_COLUMN))
 		return ERR(a, BAD_KEY,
 		    "cannot use constant expression as partition key");

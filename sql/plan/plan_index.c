@@ -92,7 +92,17 @@ has_domain_array(const struct cl_table *t)
 	return false;
 }
 
-/* Whether the index of a computed column names a stored function. */
+/* Whether it is a routine that no statement can inline. */
+static bool
+stays_a_call(const struct cl_catalog *c, const struct cl_reference *r)
+{
+	const struct cl_object *o =
+	    r->kind == CL_ROUTINE ? cl_find(c, CL_ROUTINE, r->id) : NULL;
+
+	return o && o->u.routine.language != CL_LANGUAGE_SQL;
+}
+
+/* Whether the index of a computed column names such a routine. */
 static bool
 has_stored_calls(
     const struct cl_catalog *c, const struct cl_table *t, uint32_t column)
@@ -101,16 +111,15 @@ has_stored_calls(
 
 	for (size_t at = 0; (x = cl_index_each(c, t->id, &at));)
 		for (uint32_t i = 0; i < x->n_references; i++)
-			if ((x->references[i].kind == CL_ROUTINE ||
-				x->references[i].kind == CL_OPERATOR) &&
+			if (stays_a_call(c, &x->references[i]) &&
 			    cl_ids_have(x->inputs, x->n_inputs, column))
 				return true;
 	return false;
 }
 
 /* Replaces a computed column by its expression. A statement can contain that
- * if it calls a stored or nearly immutable function, or converts an array to
- * that of a domain. */
+ * if it calls a stored function, converts an array to that of a domain, or if
+ * the expression may consist of built-in calls alone. */
 static struct err *
 place_computed(struct placing *p, uint32_t id, struct expr **out)
 {

@@ -180,7 +180,8 @@ replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 		}
 		TRY(gw_index_refresh(a, &env, &o->u.table, &def, def.unique));
 		if (sql_index_is_computed(index) ||
-		    sql_index_is_computed(&def)) {
+		    sql_index_is_computed(&def) ||
+		    sql_index_should_be_computed(a, &env, &def)) {
 			x->rewrites = true;
 			return NULL;
 		}

@@ -12,6 +12,7 @@
 #include "gateway/txn/temp.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/text_object.h"
+#include "sql/define/computed.h"
 #include "sql/define/definition.h"
 
 struct pair {
@@ -241,6 +242,37 @@ same_text(const struct pair *x, const struct cl_index *i, struct str text,
 	return sql_same_definition(x->a, &x->p->env, x->child, sql, sql + 1);
 }
 
+/* A tree shows nothing of a computed expression. One of two equal indexes can
+ * be computed and the other not, if an older program has created that. */
+static bool
+same_expressions(
+    const struct pair *x, const struct cl_index *i, const struct cl_index *own)
+{
+	bool by_trees = sql_index_is_computed(i) == sql_index_is_computed(own);
+
+	if (by_trees && !same_columns(x, i->inputs, i->n_inputs, own->inputs,
+			    own->n_inputs))
+		return false;
+	if (!i->where.len != !own->where.len ||
+	    (by_trees && (i->where_computed != own->where_computed ||
+			     !str_eq(i->where, own->where))) ||
+	    (i->where.len && (i->where_computed || !by_trees) &&
+		!same_text(x, i, i->where_sql, own, own->where_sql)))
+		return false;
+	for (uint32_t k = 0; k < i->n_columns; k++) {
+		const struct cl_index_column *c = &i->columns[k];
+		const struct cl_index_column *d = &own->columns[k];
+
+		if (!c->expr.len != !d->expr.len ||
+		    (by_trees && (c->computed != d->computed ||
+				     !str_eq(c->expr, d->expr))) ||
+		    (c->expr.len && (c->computed || !by_trees) &&
+			!same_text(x, i, c->expr_sql, own, d->expr_sql)))
+			return false;
+	}
+	return true;
+}
+
 static bool
 same_index(
     const struct pair *x, const struct cl_index *i, const struct cl_index *own)
@@ -251,13 +283,8 @@ same_index(
 	    i->nulls_not_distinct == own->nulls_not_distinct &&
 	    i->deferrable == own->deferrable &&
 	    i->exclusion == own->exclusion && i->temporal == own->temporal &&
-	    i->where_computed == own->where_computed &&
-	    (!i->where_computed ||
-		same_text(x, i, i->where_sql, own, own->where_sql)) &&
-	    str_eq(i->method, own->method) && str_eq(i->where, own->where) &&
-	    own->state == CL_INDEX_PUBLIC && !own->copy_of &&
-	    same_columns(
-		x, i->inputs, i->n_inputs, own->inputs, own->n_inputs) &&
+	    str_eq(i->method, own->method) && own->state == CL_INDEX_PUBLIC &&
+	    !own->copy_of && same_expressions(x, i, own) &&
 	    same_columns(
 		x, i->include, i->n_include, own->include, own->n_include);
 
@@ -266,11 +293,8 @@ same_index(
 		const struct cl_index_column *d = &own->columns[k];
 
 		same = child_column(x, c->column) == d->column &&
-		       str_eq(c->expr, d->expr) && c->computed == d->computed &&
 		       (c->desc == d->desc || !sql_written_for(x->a, &x->p->env,
 						  SQL_RELEASE_10)) &&
-		       (!c->computed ||
-			   same_text(x, i, c->expr_sql, own, d->expr_sql)) &&
 		       !c->expr_sql.len == !d->expr_sql.len &&
 		       c->collation == d->collation &&
 		       c->default_collation == d->default_collation &&

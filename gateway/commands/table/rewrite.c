@@ -611,7 +611,9 @@ may_run_routines(const struct gw_rewrite *r)
 
 	for (size_t at = 0;
 	     (x = cl_index_each(r->env->catalog, r->bound->id, &at));)
-		if (sql_index_is_computed(x) || gw_index_calls_routine(x))
+		if (sql_index_is_computed(x) || gw_index_calls_routine(x) ||
+		    (r->reindexes &&
+			sql_index_should_be_computed(r->arena, r->env, x)))
 			return true;
 	return r->added && sql_index_is_computed(r->added->index);
 }

@@ -330,7 +330,7 @@ drop_collate(struct cl_index_column *key)
 
 static struct err *
 bind_keys(struct arena *a, const struct sql_env *env, const struct cl_table *t,
-    struct cl_index *x)
+    enum sql_computing computing, struct cl_index *x)
 {
 	struct cl_index_column *columns =
 	    arena_dup(a, x->columns, x->n_columns * sizeof *columns);
@@ -341,8 +341,8 @@ bind_keys(struct arena *a, const struct sql_env *env, const struct cl_table *t,
 	struct str *names;
 
 	TRY(index_statement(a, t, x, &statement));
-	TRY(sql_bind_index(a, sql_stored_env(a, env, &names_used), t,
-	    &statement, &bound, &names));
+	TRY(sql_bind_keys(a, sql_stored_env(a, env, &names_used), t, &statement,
+	    computing, &bound, &names));
 	if (sql_index_is_computed(&bound) &&
 	    !cl_has_level(env->catalog, CL_FEATURE_COMPUTED_INDEXES))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -378,6 +378,7 @@ struct rebinding {
 	struct arena *arena;
 	struct sql_env env;
 	const struct cl_table *table;
+	enum sql_computing computing;
 	struct cl_index *index;
 };
 
@@ -387,20 +388,28 @@ rebind_ev(void *arg)
 	const struct rebinding *b = arg;
 
 	TRY(gw_maintenance_check(b->arena, &b->env));
-	return bind_keys(b->arena, &b->env, b->table, b->index);
+	return bind_keys(b->arena, &b->env, b->table, b->computing, b->index);
 }
 
 /* Binds the columns, expressions and predicate again, for the new types.
  * Inlining resolves the names in the bodies of functions. */
 static struct err *
 rebind_index(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, struct cl_index *x)
+    const struct cl_table *t, enum sql_computing computing, struct cl_index *x)
 {
-	struct rebinding b = {a, *env, t, x};
+	struct rebinding b = {a, *env, t, computing, x};
 
 	return gw_index_calls_routine(x)
 		   ? gw_maintain(a, &b.env, t, rebind_ev, &b)
-		   : bind_keys(a, env, t, x);
+		   : bind_keys(a, env, t, computing, x);
+}
+
+/* Only REINDEX changes who reads the rules of time zones for an index. */
+static enum sql_computing
+computing_of(const struct cl_index *x)
+{
+	return sql_index_is_computed(x) ? SQL_COMPUTE_ZONES
+					: SQL_COMPUTE_BY_HOST;
 }
 
 static struct cl_index *
@@ -479,6 +488,8 @@ static struct err *
 retype_keys(struct arena *a, const struct gw_rewrite *r,
     const struct cl_table *t, struct cl_object *o)
 {
+	const enum sql_computing computing =
+	    o->kind == CL_INDEX ? computing_of(&o->u.index) : SQL_COMPUTE_NONE;
 	struct cl_object *typed;
 	struct err *e;
 
@@ -490,11 +501,11 @@ retype_keys(struct arena *a, const struct gw_rewrite *r,
 	typed = cl_object_copy(a, o);
 	t = gw_rewrite_typed(a, r, t);
 	TRY(sql_definitions_retype(a, r->env, typed, r->bound, t));
-	e = rebind_index(a, r->env, t, keys_of(typed));
+	e = rebind_index(a, r->env, t, computing, keys_of(typed));
 	if (!e)
 		*o = *typed;
 	return sql_definition_is_invalid(e)
-		   ? rebind_index(a, r->env, t, keys_of(o))
+		   ? rebind_index(a, r->env, t, computing, keys_of(o))
 		   : e;
 }
 
@@ -514,13 +525,34 @@ gw_index_refresh(struct arena *a, const struct sql_env *env,
 	 */
 	bool versioned = x->n_inputs && x->term_libraries.len;
 	struct err *e = versioned || gw_index_calls_routine(x)
-			    ? rebind_index(a, env, t, x)
+			    ? rebind_index(a, env, t, computing_of(x), x)
 			    : NULL;
 
 	if (!e || (!required && is_unindexable(e)))
 		return NULL;
 	e->position = 0;
 	return e;
+}
+
+/* Binds an index of the old table for the new one. */
+static struct err *
+carry_index(struct gw_change *ch, const struct gw_rewrite *r,
+    const struct cl_table *t, struct cl_object *o)
+{
+	struct cl_index *x = &o->u.index;
+
+	if (reads_requested(r, x) || (r->rebinds && has_expressions(x)))
+		return retype_keys(ch->arena, r, t, o);
+	t = gw_rewrite_typed(ch->own, r, t);
+	TRY(gw_index_refresh(
+	    ch->arena, r->env, t, x, r->reindexes && x->unique));
+	if (r->reindexes && sql_index_should_be_computed(ch->own, r->env, x)) {
+		struct err *e =
+		    rebind_index(ch->arena, r->env, t, SQL_COMPUTE_ZONES, x);
+
+		return is_unindexable(e) ? NULL : e;
+	}
+	return NULL;
 }
 
 static bool
@@ -543,13 +575,7 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 {
 	const uint32_t old = o.id;
 	struct cl_index *x = &o.u.index;
-	struct err *e =
-	    !old ? NULL
-	    : reads_requested(r, x) || (r->rebinds && has_expressions(x))
-		? retype_keys(ch->arena, r, t, &o)
-		: gw_index_refresh(ch->arena, r->env,
-		      gw_rewrite_typed(ch->own, r, t), x,
-		      r->reindexes && x->unique);
+	struct err *e = old ? carry_index(ch, r, t, &o) : NULL;
 
 	/* The row type has its new fields only after the swap. */
 	if (sql_definition_is_invalid(e) && gw_rewrite_changes_types(r) &&

@@ -1,5 +1,6 @@
 /* The gateway's part in converting the rows of a table rewrite: what only a
  * session can bind or compute, and the errors for duplicates. */
+#include "expr/by_host.h"
 #include "expr/index.h"
 #include "expr/record/layout.h"
 #include "expr/record/stored.h"
@@ -9,6 +10,7 @@
 #include "sql/ast/columns.h"
 #include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/bind/stored.h"
 #include "sql/exec/modify/fields.h"
 #include "sql/routine/call.h"
@@ -132,6 +134,10 @@ gw_converter_encode(const struct gw_converter *c, struct buf *out)
 		if (sql_index_is_computed(x) || x->exclusion)
 			return false;
 	}
+	for (uint32_t i = 0; i < c->def.n_columns; i++)
+		if (ex_reads_zone_rules(c->def.columns[i].e) &&
+		    !sql_session_is_for_11(c->scratch, c->env))
+			return false;
 	/* The nodes do not know uncommitted layouts. */
 	return !ex_table_has_layouts(c->core.from) &&
 	       !c->core.adds_hidden_key && ex_conversion_encode(out, &c->def);

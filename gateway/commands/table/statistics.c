@@ -159,8 +159,8 @@ decide_create(struct gw_change *ch, void *arg)
 				 STR_FMT(def->name));
 	TRY(check_columns(ch->arena, &table->u.table, c->stmt));
 	TRY(reworded(
-	    ch->arena, sql_bind_index(ch->arena, &c->p->env, &table->u.table,
-			   &as_index, &def->keys, &names)));
+	    ch->arena, sql_bind_keys(ch->arena, &c->p->env, &table->u.table,
+			   &as_index, SQL_COMPUTE_NONE, &def->keys, &names)));
 	TRY(sql_computed_refuse(ch->arena, &def->keys));
 	TRY(read_kinds(ch->arena, c->stmt, def));
 	TRY(sort_keys(ch, &def->keys));

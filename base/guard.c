@@ -9,6 +9,7 @@
 /* A region that takes less is not held to the limits, so that a session at its
  * limit can still run the statements that release memory. */
 #define UNCHARGED_BYTES (128u << 10)
+#define TICKS_TO_CHECK  3u
 
 /* A guard is entered for each expression of each row. The compiler's jump saves
  * three words, but the sanitizers follow only the C library's. */
@@ -249,7 +250,7 @@ guard_interrupted(void)
 		return true;
 	guard_state.tick = now;
 	guard_ticker_request();
-	if (++guard_state.ticks_seen < 3 || !f || !f->guard->check)
+	if (++guard_state.ticks_seen < TICKS_TO_CHECK || !f || !f->guard->check)
 		return false;
 	guard_state.top = NULL;
 	f->error = f->guard->check(f->guard->check_arg, f->guard->arena);
@@ -258,6 +259,14 @@ guard_interrupted(void)
 	if (f->error)
 		guard_state.tick = now - 1;
 	return f->error != NULL;
+}
+
+void
+guard_check_now(void)
+{
+	guard_state.tick = atomic_load(&guard_ticks) - 1;
+	guard_state.ticks_seen = TICKS_TO_CHECK;
+	guard_poll_slow();
 }
 
 void

@@ -18,6 +18,9 @@ struct arena *guard_error_arena(void);
 _Noreturn void guard_abandon(struct guard_frame *suspended, struct err *e);
 /* Whether there is a region, and its polls run a check. */
 bool guard_has_check(void);
+/* A poll that runs the check at once, for code that waits instead of computing.
+ */
+void guard_check_now(void);
 
 /* Starts the thread that advances guard_ticks. The simulator has none, because
  * its time stands still while code computes. */

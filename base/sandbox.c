@@ -3,13 +3,16 @@
  * its distance from sandbox_main. */
 #include "base/sandbox.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdlib.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/wait.h>
@@ -20,16 +23,25 @@
 #include "base/guard_int.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/sanitize.h"
 
 #define CHILD_NAME "skaidb-sandbox"
 #define REPLY_MAX  (UINT64_C(1) << 30)
-#define POLL_NS    200000
+#define POLL_NS    1000000
 #define IDLE_MAX   8
 #define STEP_MS    (SANDBOX_STEP_SECONDS * UINT64_C(1000))
 #define BRIEF_MS   250u
 #define DUE_MS     20u
 /* A child that has handled a larger message is ended to release its memory. */
 #define REUSE_BYTES (4u << 20)
+/* So is one in which a library has taken more. */
+#define LIBRARY_REUSE_BYTES (96u << 20)
+#define LIBRARY_BYTES_MIN   (128u << 20)
+#define LIBRARY_CALLS_MAX   32u
+/* The exit status of a child in which a library has run out of memory. */
+#define EXIT_NO_MEMORY 12
+/* What end_child returns for that status, in place of a signal. */
+#define ENDED_BY_MEMORY (-1)
 
 /* A stretched call gets so many times the limits, and at least STRETCHED_BYTES.
  * It exceeds the usual limit only within this part of the machine's memory. */
@@ -38,24 +50,35 @@
 #define MACHINE_PART    4u
 
 struct limits {
-	uint64_t bytes, ms; /* 0: none */
+	uint64_t bytes, ms;  /* 0: none */
+	uint64_t is_library; /* the whole function is a call of a library */
 };
 
 struct header {
 	uint64_t bytes;
 	uint64_t function; /* this and the next: of a request */
 	struct limits limits;
+	uint64_t is_bloated; /* of a reply: the parent should end the child */
 };
 
 static enum { IN_PLACE, PARENT, CHILD } role;
-static atomic_size_t memory_max, stretched_max;
+static atomic_size_t memory_max, stretched_max, library_max;
+static atomic_uint library_calls;
 static _Thread_local bool inside;
 /* In a child: the request's time limit, and when it arrived. */
 static uint64_t step_ms, begun_ms;
 
+/* In a child: the limit on its address space while it runs libraries. */
+static struct {
+	struct rlimit inherited;
+	uint64_t at_start;         /* the bytes that were mapped then */
+	uint64_t wanted, in_force; /* in addition to those; 0: none */
+} bound;
+
 struct child {
 	pid_t pid; /* 0: there is none */
 	int socket;
+	bool is_bloated;
 };
 
 static _Thread_local struct child thread_child;
@@ -69,6 +92,16 @@ static struct {
 
 /* ---- messages ---- */
 
+/* A fiber that only waits need not use up a turn of computation before its
+ * check lets other fibers run. A socket of -1 never becomes ready. */
+static void
+await_briefly(int socket, short events)
+{
+	if (ppoll(&(struct pollfd){.fd = socket, .events = events}, 1,
+		&(struct timespec){.tv_nsec = POLL_NS}, NULL) == 0)
+		guard_check_now();
+}
+
 /* After a failed system call: returns whether to repeat it. Only the socket of
  * a cancellable call is non-blocking. */
 static bool
@@ -76,8 +109,7 @@ await_socket(int socket, short events)
 {
 	if (errno != EAGAIN)
 		return errno == EINTR;
-	(void)ppoll(&(struct pollfd){.fd = socket, .events = events}, 1,
-	    &(struct timespec){.tv_nsec = POLL_NS}, NULL);
+	await_briefly(socket, events);
 	return true;
 }
 
@@ -262,6 +294,89 @@ run(struct arena *a, sandbox_fn *fn, struct str request)
 	return buf_view(&reply);
 }
 
+struct size {
+	uint64_t mapped, own;
+};
+
+static struct size
+measure_child(void)
+{
+	int file = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+	char line[160] = "", *at = line;
+	uint64_t bytes[3]; /* mapped, resident, and resident in files */
+
+	if (file >= 0) {
+		(void)!read(file, line, sizeof line - 1);
+		(void)close(file);
+	}
+	for (int i = 0; i < 3; i++)
+		bytes[i] = strtoull(at, &at, 10) * (uint64_t)getpagesize();
+	return (struct size){bytes[0], bytes[1] - bytes[2]};
+}
+
+static void
+exit_without_memory(void)
+{
+	_exit(EXIT_NO_MEMORY);
+}
+
+/* 0 lifts the bound. A library may catch std::bad_alloc and report something
+ * else, so std::set_new_handler ends the child before it is thrown. The
+ * sanitizers map too much for a bound. */
+static void
+bound_memory(uint64_t bytes)
+{
+	void (*(*set_new_handler)(void (*)(void)))(void);
+	struct rlimit limit = bound.inherited;
+
+	if (bytes == bound.in_force)
+		return;
+	bound.in_force = bytes;
+	if (bytes && bound.at_start + bytes < limit.rlim_cur && !WITH_ASAN &&
+	    !WITH_TSAN)
+		limit.rlim_cur = bound.at_start + bytes;
+	(void)setrlimit(RLIMIT_AS, &limit);
+	*(void **)&set_new_handler =
+	    dlsym(RTLD_DEFAULT, "_ZSt15set_new_handlerPFvvE");
+	if (set_new_handler)
+		(void)set_new_handler(bytes ? exit_without_memory : NULL);
+}
+
+struct library_call {
+	struct arena *arena;
+	sandbox_fn *fn;
+	struct str request;
+	struct buf reply;
+};
+
+static struct err *
+enter_library(void *arg)
+{
+	struct library_call *c = arg;
+
+	c->fn(c->arena, c->request, &c->reply);
+	return NULL;
+}
+
+/* A call that was abandoned halfway may have left the library's objects behind,
+ * so the child does not outlive it. */
+static struct str
+run_library(struct arena *a, sandbox_fn *fn, struct str request)
+{
+	struct library_call c = {.arena = a, .fn = fn, .request = request};
+	struct guard_frame *outer = guard_suspend();
+	struct err *e;
+
+	bound_memory(bound.wanted);
+	buf_init(&c.reply, a);
+	e = guard_run(&(struct guard){.arena = a}, enter_library, &c);
+	if (e)
+		_exit(err_is(e, ERRCODE_OUT_OF_MEMORY) ? EXIT_NO_MEMORY
+						       : EXIT_FAILURE);
+	guard_resume(outer);
+	return buf_view(&c.reply);
+}
+
 static void
 volunteer_for_oom_killer(void)
 {
@@ -288,8 +403,35 @@ become_child(void)
 	(void)prctl(PR_SET_NAME, CHILD_NAME);
 	closefrom(STDERR_FILENO + 1);
 	volunteer_for_oom_killer();
+	(void)getrlimit(RLIMIT_AS, &bound.inherited);
+	bound.at_start = measure_child().mapped;
 	memory_watch();
 	guard_catch_assertions();
+}
+
+static struct str
+answer(struct arena *a, const struct header *h, struct str request)
+{
+	sandbox_fn *fn = (sandbox_fn *)((uintptr_t)sandbox_main + h->function);
+
+	step_ms = h->limits.ms;
+	begun_ms = coarse_ms();
+	bound.wanted = h->limits.bytes > LIBRARY_BYTES_MIN ? h->limits.bytes
+							   : LIBRARY_BYTES_MIN;
+	if (h->limits.is_library) {
+		sandbox_step();
+		return run_library(a, fn, request);
+	}
+	arena_limit(a, h->limits.bytes ? h->limits.bytes + h->bytes : 0);
+	return run(a, fn, request);
+}
+
+/* A quick request cannot have touched much memory. */
+static bool
+is_bloated(void)
+{
+	return bound.in_force && sandbox_reply_is_due() &&
+	       measure_child().own > LIBRARY_REUSE_BYTES;
 }
 
 /* The first message is empty, and says that the child has started. */
@@ -300,17 +442,17 @@ serve(int socket)
 	struct str request, reply = STR_NONE;
 	struct header h;
 
-	while (send_message(socket, (struct header){0}, reply)) {
+	while (send_message(
+	    socket, (struct header){.is_bloated = is_bloated()}, reply)) {
 		arena_reset(a);
-		if (!receive(socket, &h, sizeof h) ||
-		    !receive_body(socket, a, h.bytes, &request))
+		arena_limit(a, 0);
+		if (!receive(socket, &h, sizeof h))
 			return;
-		step_ms = h.limits.ms;
-		begun_ms = coarse_ms();
-		arena_limit(a, h.limits.bytes ? h.limits.bytes + h.bytes : 0);
-		reply =
-		    run(a, (sandbox_fn *)((uintptr_t)sandbox_main + h.function),
-			request);
+		if (!h.limits.is_library || h.bytes > REUSE_BYTES)
+			bound_memory(0);
+		if (!receive_body(socket, a, h.bytes, &request))
+			return;
+		reply = answer(a, &h, request);
 		/* The rest of the time must not run out in the next request. */
 		if (step_ms)
 			set_timer(0);
@@ -344,7 +486,13 @@ sandbox_limit(size_t bytes)
 	stretched_max = bytes && more > bytes ? more : bytes;
 }
 
-/* Returns the signal that ended the child, or 0. */
+void
+sandbox_limit_libraries(size_t bytes)
+{
+	library_max = bytes;
+}
+
+/* Returns the signal that ended the child, ENDED_BY_MEMORY, or 0. */
 static int
 end_child(struct child *c)
 {
@@ -355,7 +503,38 @@ end_child(struct child *c)
 	while (waitpid(c->pid, &status, 0) < 0 && errno == EINTR)
 		continue;
 	c->pid = 0;
+	if (WIFEXITED(status) && WEXITSTATUS(status) == EXIT_NO_MEMORY)
+		return ENDED_BY_MEMORY;
 	return WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+}
+
+/* Whether another child would end in the same way. */
+static bool
+is_limit(int ended_by)
+{
+	return ended_by == SIGPROF || ended_by == ENDED_BY_MEMORY;
+}
+
+/* The OOM killer sends SIGKILL. */
+static struct err *
+death_error(struct arena *a, int ended_by, struct limits limits)
+{
+	if (ended_by == ENDED_BY_MEMORY ||
+	    (ended_by == SIGKILL && limits.is_library))
+		return err_detail(
+		    ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory"),
+		    "A library needs more memory than its sandbox process may "
+		    "take.");
+	if (ended_by != SIGPROF)
+		return crash_error(a, ended_by);
+	if (limits.ms == BRIEF_MS)
+		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "the expression takes too long to evaluate on a "
+		    "storage node");
+	return ERR(a, ERRCODE_QUERY_CANCELED,
+	    "an expression took more than %d seconds for one row%s",
+	    (int)(limits.ms / 1000),
+	    limits.is_library ? "" : " on a storage node");
 }
 
 /* Returns 0 or an error number. */
@@ -405,14 +584,17 @@ has_child(struct child *c)
 }
 
 static bool
-exchange(const struct child *c, struct arena *a, sandbox_fn *fn,
-    struct limits limits, struct str request, struct str *reply)
+exchange(struct child *c, struct arena *a, sandbox_fn *fn, struct limits limits,
+    struct str request, struct str *reply)
 {
 	struct header h = {.function = (uintptr_t)fn - (uintptr_t)sandbox_main,
 	    .limits = limits};
 
-	return send_message(c->socket, h, request) &&
-	       receive(c->socket, &h, sizeof h) && h.bytes <= REPLY_MAX &&
+	if (!send_message(c->socket, h, request) ||
+	    !receive(c->socket, &h, sizeof h))
+		return false;
+	c->is_bloated = h.is_bloated;
+	return h.bytes <= REPLY_MAX &&
 	       receive_body(c->socket, a, h.bytes, reply);
 }
 
@@ -428,21 +610,16 @@ call(struct arena *a, sandbox_fn *fn, struct limits limits, struct str request,
 		*reply = run(a, fn, request);
 		return NULL;
 	}
-	for (int attempt = 0; attempt < 2 && has_child(c); attempt++) {
-		if (exchange(c, a, fn, limits, request, reply))
+	for (int attempt = 0;
+	     attempt < 2 && !is_limit(ended_by) && has_child(c); attempt++) {
+		if (exchange(c, a, fn, limits, request, reply)) {
+			if (c->is_bloated)
+				(void)end_child(c);
 			return NULL;
+		}
 		ended_by = end_child(c);
-		if (ended_by == SIGPROF && limits.ms == BRIEF_MS)
-			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "the expression takes too long to evaluate on a "
-			    "storage node");
-		if (ended_by == SIGPROF)
-			return ERR(a, ERRCODE_QUERY_CANCELED,
-			    "an expression took more than %d seconds for one "
-			    "row on a storage node",
-			    (int)(limits.ms / 1000));
 	}
-	return crash_error(a, ended_by);
+	return death_error(a, ended_by, limits);
 }
 
 /* A guard must not abandon the exchange halfway. */
@@ -461,7 +638,7 @@ struct err *
 sandbox_call(
     struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
 {
-	struct limits limits = {memory_max, STEP_MS};
+	struct limits limits = {.bytes = memory_max, .ms = STEP_MS};
 
 	return call_unguarded(a, fn, limits, request, reply);
 }
@@ -470,15 +647,17 @@ struct err *
 sandbox_call_brief(
     struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
 {
-	return call_unguarded(
-	    a, fn, (struct limits){memory_max, BRIEF_MS}, request, reply);
+	return call_unguarded(a, fn,
+	    (struct limits){.bytes = memory_max, .ms = BRIEF_MS}, request,
+	    reply);
 }
 
 struct err *
 sandbox_call_stretched(
     struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
 {
-	struct limits limits = {stretched_max, STRETCH * STEP_MS};
+	struct limits limits = {
+	    .bytes = stretched_max, .ms = STRETCH * STEP_MS};
 
 	return call_unguarded(a, fn, limits, request, reply);
 }
@@ -521,45 +700,117 @@ discard_child(void *arg)
 /* An idle child may have ended with the thread that started it. */
 static struct err *
 call_polling(struct child *c, struct arena *a, sandbox_fn *fn,
-    struct str request, struct str *reply)
+    struct limits limits, struct str request, struct str *reply)
 {
-	const struct limits none = {0, 0};
-	int error;
+	int error, ended_by;
 
-	if (c->pid && exchange(c, a, fn, none, request, reply))
+	if (c->pid && exchange(c, a, fn, limits, request, reply))
 		return NULL;
-	discard_child(c);
+	ended_by = c->pid ? end_child(c) : 0;
+	if (is_limit(ended_by))
+		return death_error(a, ended_by, limits);
 	error = start_child(c, false);
 	if (error)
 		return ERR(a, ERRCODE_OUT_OF_MEMORY,
 		    "could not start a sandbox process: %s", strerror(error));
-	return exchange(c, a, fn, none, request, reply)
+	return exchange(c, a, fn, limits, request, reply)
 		   ? NULL
-		   : crash_error(a, end_child(c));
+		   : death_error(a, end_child(c), limits);
+}
+
+static struct err *
+call_in_pool(struct arena *a, sandbox_fn *fn, struct limits limits,
+    struct str request, struct str *reply)
+{
+	struct child c = take_idle_child();
+	struct guard_undo undo;
+	struct err *e;
+
+	guard_undo_push(&undo, discard_child, &c);
+	e = call_polling(&c, a, fn, limits, request, reply);
+	guard_undo_pop(&undo);
+	if (!e && !c.is_bloated && request.len + reply->len <= REUSE_BYTES)
+		keep_idle_child(&c);
+	discard_child(&c);
+	return e;
+}
+
+static struct err *
+call_in_place(
+    struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
+{
+	struct buf here;
+
+	buf_init(&here, a);
+	fn(a, request, &here);
+	*reply = buf_view(&here);
+	return NULL;
 }
 
 struct err *
 sandbox_call_cancellable(
     struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
 {
+	if (role != PARENT || !guard_has_check())
+		return call_in_place(a, fn, request, reply);
+	return call_in_pool(a, fn, (struct limits){0}, request, reply);
+}
+
+/* ---- libraries ---- */
+
+/* A caller without a check cannot yield to the fibers that it would wait for.
+ * It blocks its thread, so there are few such callers. */
+static void
+admit_library_call(void)
+{
+	while (atomic_fetch_add(&library_calls, 1) >= LIBRARY_CALLS_MAX &&
+	       guard_has_check()) {
+		atomic_fetch_sub(&library_calls, 1);
+		await_briefly(-1, 0);
+	}
+}
+
+static void
+end_library_call(void *unused)
+{
+	(void)unused;
+	atomic_fetch_sub(&library_calls, 1);
+}
+
+struct pooled_call {
+	struct arena *arena;
+	sandbox_fn *fn;
+	struct str request, *reply;
+};
+
+/* A call that no check can end gets a time limit. */
+static struct err *
+call_library(void *arg)
+{
+	const struct pooled_call *c = arg;
+	struct limits limits = {.bytes = library_max ? library_max : memory_max,
+	    .ms = guard_has_check() ? 0 : STEP_MS,
+	    .is_library = true};
 	struct guard_undo undo;
-	struct child c;
 	struct err *e;
 
-	if (role != PARENT || !guard_has_check()) {
-		struct buf here;
-
-		buf_init(&here, a);
-		fn(a, request, &here);
-		*reply = buf_view(&here);
-		return NULL;
-	}
-	c = take_idle_child();
-	guard_undo_push(&undo, discard_child, &c);
-	e = call_polling(&c, a, fn, request, reply);
+	admit_library_call();
+	guard_undo_push(&undo, end_library_call, NULL);
+	e = call_in_pool(c->arena, c->fn, limits, c->request, c->reply);
 	guard_undo_pop(&undo);
-	if (!e && request.len + reply->len <= REUSE_BYTES)
-		keep_idle_child(&c);
-	discard_child(&c);
+	end_library_call(NULL);
 	return e;
+}
+
+struct err *
+sandbox_call_library(
+    struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
+{
+	if (role == IN_PLACE)
+		return call_in_place(a, fn, request, reply);
+	if (role == PARENT)
+		return guard_run_ambient(a, call_library,
+		    &(struct pooled_call){a, fn, request, reply});
+	*reply = run_library(a, fn, request);
+	return NULL;
 }

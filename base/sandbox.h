@@ -32,6 +32,13 @@ struct err *sandbox_call_brief(struct arena *a, sandbox_fn *fn,
  * guard has no check, the function runs in place. */
 struct err *sandbox_call_cancellable(struct arena *a, sandbox_fn *fn,
     struct str request, struct str *reply) MUST_USE;
+/* The same for a library that must never run in a server's process, with or
+ * without a check. Fails with 53200 if the child's whole memory exceeds its
+ * limit. While too many such calls run, the caller waits and polls. In a child
+ * the function runs in place, under the same limit. A child serves one call at
+ * a time, so the function may keep caches there (sandbox_is_child). */
+struct err *sandbox_call_library(struct arena *a, sandbox_fn *fn,
+    struct str request, struct str *reply) MUST_USE;
 /* In the function: begins a step. */
 void sandbox_step(void);
 /* In a function that can reply in parts, as a cheaper way than steps: whether
@@ -41,6 +48,8 @@ bool sandbox_is_inside(void);
 bool sandbox_is_child(void);
 /* Limits the arena that a child gives to the function. */
 void sandbox_limit(size_t bytes);
+/* Limits the memory of sandbox_call_library, in place of sandbox_limit. */
+void sandbox_limit_libraries(size_t bytes);
 /* Begins a step that may take only `us`, which is less than a second. The
  * function must call sandbox_step before it returns. */
 void sandbox_short_step(uint32_t us);

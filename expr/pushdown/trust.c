@@ -46,6 +46,12 @@ static const struct {
     {.extension = "vector.",
 	.only = "distance product norm dims quantize _to_ add sub mul _eq _ne"},
     {.extension = "citext", .except = "regex replace split"},
+    {.extension = "postgis.",
+	.only = "intersects contain within cover touches crosses over disjoint "
+		"equals _same _left _right _above _below distance _eq _lt _le "
+		"_gt _ge "
+		"st_x st_y st_z st_area perimeter npoints isempty",
+	.except = "hausdorff frechet cluster st_geo"},
 };
 
 static bool
@@ -110,6 +116,15 @@ is_simple(const struct expr *call)
 	return false;
 }
 
+static uint64_t
+class_of(const struct expr *call)
+{
+	if (is_simple(call))
+		return 0;
+	return EX_COMPLEX_CALLS |
+	       (call->u.func->properties & EX_SANDBOXED ? EX_LIBRARY_CALLS : 0);
+}
+
 bool
 ex_call_is_elementary(const struct expr *call)
 {
@@ -124,8 +139,8 @@ ex_untrusted_calls(const struct expr *e)
 	if (!e)
 		return 0;
 	if (e->node == EX_CALL && !is_trusted(e))
-		calls = UINT64_C(1) << (e->u.func->id * 2654435761u >> 8) % 63 |
-			(is_simple(e) ? 0 : EX_COMPLEX_CALLS);
+		calls = UINT64_C(1) << (e->u.func->id * 2654435761u >> 8) % 62 |
+			class_of(e);
 	for (uint32_t i = 0; i < e->n_args; i++)
 		calls |= ex_untrusted_calls(e->args[i]);
 	return calls;

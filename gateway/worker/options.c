@@ -3,6 +3,7 @@
 #include <pthread.h>
 #include <xxhash.h>
 
+#include "base/sandbox.h"
 #include "cluster/retention.h"
 #include "gateway/auth/auth.h"
 
@@ -13,6 +14,7 @@ void
 gw_conf_read_online(const struct conf *c, struct gw_conf *out)
 {
 	out->session_memory = (size_t)conf_int(c, "session_memory_max");
+	sandbox_limit_libraries(out->session_memory);
 	out->spill.memory = out->session_memory / SPILL_DIVISOR;
 	out->spill.disk = (size_t)conf_int(c, "temp_file_limit");
 	out->insert_batch = (size_t)conf_int(c, "insert_batch");

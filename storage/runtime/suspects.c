@@ -23,8 +23,10 @@ st_sandboxed_calls(
 {
 	if (calls && (repeated || calls & st_suspects(n)))
 		return EX_ALL_CALLS;
-	return fans_out && !mutate("fan_out_trusted") ? calls & EX_COMPLEX_CALLS
-						      : 0;
+	if (fans_out && !mutate("fan_out_trusted"))
+		return calls & EX_COMPLEX_CALLS;
+	/* These need a sandbox anyway, and a batch saves round trips. */
+	return calls & EX_LIBRARY_CALLS;
 }
 
 void
@@ -46,6 +48,7 @@ st_suspects_note(
 	    e->message);
 	if (mutate("crash_forgotten"))
 		return;
-	n->suspects = st_suspects(n) | (calls & ~EX_COMPLEX_CALLS);
+	n->suspects =
+	    st_suspects(n) | (calls & ~(EX_COMPLEX_CALLS | EX_LIBRARY_CALLS));
 	n->suspects_until_us = world_mono_us(n->world) + SUSPECTED_US;
 }

@@ -1,6 +1,7 @@
 /* The descriptor of postgis. */
 #include "expr/extension/postgis/postgis.h"
 #include "cluster/feature.h"
+#include "expr/extension/postgis/opclasses.h"
 
 #define AREA(name) extern const struct ex_funcs ex_geo_area_##name;
 #include "expr/extension/postgis/areas.def"
@@ -14,4 +15,5 @@ static const struct ex_funcs *const areas[] = {
 
 EX_EXTENSION(postgis, .name = "postgis", .version = GEO_VERSION,
     .comment = "geometry and geography, with their functions and indexes",
-    .level = CL_FEATURE_POSTGIS, EX_WITH(areas));
+    .level = CL_FEATURE_POSTGIS, .opclasses = ex_geo_opclasses,
+    .n_opclasses = GEO_OPCLASSES, EX_WITH(areas));

@@ -255,6 +255,20 @@ ex_geo_encode(struct arena *a, const struct geo *g, struct val *out)
 	    a, EX_GEOMETRY, g, bounded ? &box : NULL, out);
 }
 
+struct str
+ex_geo_assemble(struct arena *a, const struct geo_head *h)
+{
+	struct buf b;
+
+	buf_init(&b, a);
+	buf_u8(&b, FORMAT);
+	buf_u8(&b, (uint8_t)((h->has_z ? HAS_Z : 0) | (h->has_m ? HAS_M : 0) |
+			     (h->is_empty ? IS_EMPTY : 0)));
+	buf_le32(&b, (uint32_t)h->srid);
+	buf_str(&b, h->node);
+	return buf_view(&b);
+}
+
 struct val
 ex_geo_with_srid(struct arena *a, struct val v, int32_t srid)
 {

@@ -40,6 +40,8 @@ struct err *ex_geo_encode(
 /* The same for any type, with the given box, which is NULL for none. */
 struct err *ex_geo_encode_boxed(struct arena *a, uint32_t type,
     const struct geo *g, const struct geo_box *box, struct val *out) MUST_USE;
+/* The bytes for a head and its node, without a box. They are not checked. */
+struct str ex_geo_assemble(struct arena *a, const struct geo_head *h);
 /* A copy with another SRID. */
 struct val ex_geo_with_srid(struct arena *a, struct val v, int32_t srid);
 

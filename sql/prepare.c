@@ -391,12 +391,35 @@ prepare_products(struct sql_bind *b, const struct sql_stmt *inner,
 	return NULL;
 }
 
+/* The query is the only product of a change to a system view. */
+static struct err *
+prepare_replaced(struct sql_bind *b, const struct sql_stmt *inner,
+    const struct sql_stmt *query, struct sql_prepared *p)
+{
+	struct sql_product product = {.stmt = query};
+	struct sql_prepared *item = arena_dup(b->arena, p, sizeof *p);
+
+	item->plan = arena_dup(b->arena, p->plan, sizeof *p->plan);
+	TRY(prepare_one(b, query, NULL, item));
+	describe_params(b, p);
+	p->plan->kind = inner->kind;
+	sql_combine_products(b->arena, b->env,
+	    &(struct sql_products){.items = &product, .n = 1}, item, NULL, p);
+	if (p->plan->explain)
+		describe_plan(b->arena, p);
+	return NULL;
+}
+
 static struct err *
 prepare_query(
     struct sql_bind *b, const struct sql_stmt *inner, struct sql_prepared *p)
 {
+	const struct sql_stmt *query;
 	struct sql_products all;
 
+	TRY(sql_settings_update(b->arena, b->env, inner, &query));
+	if (query)
+		return prepare_replaced(b, inner, query, p);
 	TRY(sql_apply_rules(b, inner, &all));
 	if (!all.rewritten)
 		return prepare_one(b, inner, NULL, p);

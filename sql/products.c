@@ -50,9 +50,11 @@ counted_product(const struct sql_products *all,
 	for (uint32_t i = 0; i < all->n; i++) {
 		const struct sql_product *p = &all->items[i];
 
+		if (p->stmt->kind != kind)
+			continue;
 		if (!p->rule)
 			return &items[i];
-		if (p->rule->stored->instead && p->stmt->kind == kind)
+		if (p->rule->stored->instead)
 			found = &items[i];
 	}
 	return found;
@@ -82,8 +84,9 @@ sql_combine_products(struct arena *a, const struct sql_env *env,
 {
 	struct sql_prepared_products *x = NEW(a, struct sql_prepared_products);
 	struct sql_need *needs =
-	    sql_need_new(a, env->catalog, target->kind, target->id);
-	struct sql_need **end = &needs->next;
+	    target ? sql_need_new(a, env->catalog, target->kind, target->id)
+		   : NULL;
+	struct sql_need **end = needs ? &needs->next : &needs;
 
 	*x = (struct sql_prepared_products){prepared, all->n,
 	    counted_product(all, prepared, p->plan->kind),

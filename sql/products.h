@@ -18,7 +18,8 @@ struct sql_prepared_products {
 };
 
 /* Describes p, whose parameters are settled, as the whole of `prepared`, which
- * has an item for each product. `target` is the need of the named relation. */
+ * has an item for each product. `target` is the need of the named relation,
+ * or NULL for a system view. */
 void sql_combine_products(struct arena *a, const struct sql_env *env,
     const struct sql_products *all, struct sql_prepared *prepared,
     const struct sql_need *target, struct sql_prepared *p);

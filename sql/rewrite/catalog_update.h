@@ -20,4 +20,9 @@ enum {
 struct sql_select *sql_catalog_update(
     struct arena *a, const struct sql_env *env, const struct sql_stmt *stmt);
 
+/* An UPDATE of pg_settings is a query that calls set_config for each row, as by
+ * a rule. Sets *out to that query, or to NULL for any other statement. */
+struct err *sql_settings_update(struct arena *a, const struct sql_env *env,
+    const struct sql_stmt *stmt, const struct sql_stmt **out);
+
 #endif

@@ -3,10 +3,11 @@
 #include <xxhash.h>
 
 #include "cluster/catalog.h"
+#include "expr/extension/postgis/windows.h"
 #include "expr/fts/terms.h"
 #include "expr/geometry/shape.h"
+#include "expr/inverted/region.h"
 #include "expr/inverted/request.h"
-#include "expr/inverted/window.h"
 #include "expr/net/inet.h"
 #include "expr/op.h"
 
@@ -25,18 +26,10 @@ is_op(const struct expr *call, const char *name)
 
 /* ---- shapes ---- */
 
-static struct ex_window
-window_of(struct ex_rect r)
-{
-	return (struct ex_window){{{ex_window_coordinate(r.low.x),
-				       ex_window_coordinate(r.high.x)},
-	    {ex_window_coordinate(r.low.y), ex_window_coordinate(r.high.y)}}};
-}
-
 static void
 shape_terms(struct ex_term_set *out, struct val v)
 {
-	struct ex_window w = window_of(ex_shape_envelope(v));
+	struct ex_window w = ex_window_of(ex_shape_envelope(v));
 
 	ex_window_put_term(&out->term, &w);
 	ex_term_set_add(out);
@@ -59,18 +52,15 @@ window_query(struct arena *a, uint32_t column, struct val v, double distance,
     unsigned sides)
 {
 	struct ex_rect r = ex_shape_envelope(v);
-	struct ex_window w;
 
 	if (isinf(r.low.x) || !isfinite(distance))
 		return any;
 	distance = fmax(0, distance);
-	w = window_of(
+	return ex_term_window(a, column,
 	    (struct ex_rect){{-limit_at(-r.low.x, distance, sides & WEST),
 				 -limit_at(-r.low.y, distance, sides & SOUTH)},
 		{limit_at(r.high.x, distance, sides & EAST),
 		    limit_at(r.high.y, distance, sides & NORTH)}});
-	return (struct ex_term_query){
-	    EX_TERM_WINDOW, column, .term = ex_window_encode(a, &w)};
 }
 
 static struct ex_term_query
@@ -111,7 +101,8 @@ ex_distance_operand(const struct expr *e, struct val *from)
 	bool side;
 
 	if (e->node != EX_CALL || e->n_args != 2 ||
-	    !ex_is_shape(e->args[0]->type) || !is_op(e, "<->"))
+	    !ex_is_spatial(e->args[0]->type) ||
+	    !(is_op(e, "<->") || is_op(e, "<#>")))
 		return NULL;
 	side = e->args[0]->node == EX_CONST;
 	constant = e->args[!side];
@@ -134,6 +125,9 @@ ex_distance_query(struct arena *a, const struct expr *call,
 	    limit->type != EX_FLOAT8 || limit->u.con.null ||
 	    !(is_op(call, side ? ">" : "<") || is_op(call, side ? ">=" : "<=")))
 		return any;
+	if (!ex_is_shape(from.type))
+		return ex_geo_distance_query(a, column,
+		    call->args[side]->u.func, from, limit->u.con.u.d);
 	return window_query(a, column, from, limit->u.con.u.d, ALL_SIDES);
 }
 

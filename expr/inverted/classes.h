@@ -7,14 +7,23 @@
 #ifndef EXPR_INVERTED_CLASSES_H
 #define EXPR_INVERTED_CLASSES_H
 
+#include "expr/extension/extension.h"
+#include "expr/geometry/shape.h"
 #include "expr/inverted/opclass.h"
+
+/* Whether the terms of the type's values are rectangles. */
+static inline bool
+ex_is_spatial(uint32_t type)
+{
+	return ex_is_shape(type) || type == EX_GEOMETRY || type == EX_GEOGRAPHY;
+}
 
 /* Returns NULL if the column has none of them. */
 const struct ex_opclass *ex_built_in_class(
     const struct cl_index *x, uint32_t column);
 
-/* If e is the distance between an expression and a constant shape, returns the
- * expression and sets *from. Otherwise returns NULL. */
+/* If e is the distance between an expression and a spatial constant, returns
+ * the expression and sets *from. Otherwise returns NULL. */
 const struct expr *ex_distance_operand(const struct expr *e, struct val *from);
 /* Returns the term query of a call that limits the distance of `indexed`, which
  * is the index's column; EX_TERM_ANY for any other call. */

@@ -1,14 +1,25 @@
 #include "expr/inverted/opclass.h"
 
+#include "cluster/catalog.h"
 #include "expr/extension/extension.h"
 #include "expr/inverted/classes.h"
-#include "expr/inverted/gist.h"
+
+/* Returns 0 for a method whose classes have no terms. */
+static enum ex_index_method
+method_of(const struct cl_index *x)
+{
+	return str_eq(x->method, STR("gist"))     ? EX_GIST
+	       : str_eq(x->method, STR("gin"))    ? EX_GIN
+	       : str_eq(x->method, STR("spgist")) ? EX_SPGIST
+	       : str_eq(x->method, STR("brin"))   ? EX_BRIN
+						  : 0;
+}
 
 const struct ex_opclass *
 ex_opclass_of(const struct cl_index *x, uint32_t column)
 {
 	const struct cl_index_column *c = &x->columns[column];
-	enum ex_index_method method = ex_index_is_gist(x) ? EX_GIST : EX_GIN;
+	enum ex_index_method method = method_of(x);
 	uint32_t type = c->type == EX_EARTH ? EX_CUBE : c->type;
 	const struct ex_opclass *built_in = ex_built_in_class(x, column);
 	const struct ex_extension *e;
@@ -17,7 +28,7 @@ ex_opclass_of(const struct cl_index *x, uint32_t column)
 		return built_in;
 	if ((!c->opclass.len && !ex_is_extension_type(type) &&
 		!(type == EX_INT4_ARRAY && method == EX_GIST)) ||
-	    !str_eq(x->method, method == EX_GIST ? STR("gist") : STR("gin")))
+	    !method)
 		return NULL;
 	for (size_t i = 0; (e = ex_extension_at(i)); i++)
 		for (size_t k = 0; k < e->n_opclasses; k++) {

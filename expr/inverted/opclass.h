@@ -1,6 +1,6 @@
 /* The operator classes of extensions. A class lets an index method accept a
- * type. For gin and gist, it also defines the terms of a value and the term
- * query of a condition. */
+ * type. For an inverted index, it also defines the terms of a value and the
+ * term query of a condition. */
 #ifndef EXPR_INVERTED_OPCLASS_H
 #define EXPR_INVERTED_OPCLASS_H
 
@@ -12,6 +12,8 @@ enum ex_index_method { /* OIDs in pg_am */
 	EX_HASH = 405,
 	EX_GIST = 783,
 	EX_GIN = 2742,
+	EX_BRIN = 3580,
+	EX_SPGIST = 4000,
 	EX_HNSW = 9001,
 	EX_IVFFLAT = 9002
 };

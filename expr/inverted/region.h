@@ -1,7 +1,9 @@
 /* A region is a leaf of a term query that stands for many terms: a box, a
  * window or a range. A node finds them by a skip scan of the column's terms.
  *
- *   range  the length of the first bound (1), the first bound, the last bound
+ *   window  as in window.h; from feature level 12 on, the first and the last
+ *           size class that it finds may follow (1 each)
+ *   range   the length of the first bound (1), the first bound, the last bound
  *
  * A range has the terms between its bounds, and those that begin with the last
  * one. So a shortened bound only widens it, and an empty bound is no limit. */
@@ -13,7 +15,8 @@
 
 struct ex_region {
 	enum ex_term_op op;
-	struct str prefix; /* of all its terms */
+	struct str prefix;               /* of all its terms */
+	uint8_t first_class, last_class; /* of a window */
 	union {
 		struct ex_box box;
 		struct ex_window window;
@@ -29,6 +32,10 @@ ex_is_region(enum ex_term_op op)
 	return op == EX_TERM_BOX || op == EX_TERM_WINDOW || op == EX_TERM_RANGE;
 }
 
+struct ex_term_query ex_term_window(
+    struct arena *a, uint32_t column, struct ex_rect r);
+struct ex_term_query ex_term_window_in_classes(struct arena *a, uint32_t column,
+    struct ex_rect r, uint8_t first, uint8_t last);
 struct ex_term_query ex_term_range(
     struct arena *a, uint32_t column, struct str first, struct str last);
 

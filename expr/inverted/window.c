@@ -23,6 +23,40 @@ ex_window_coordinate(double d)
 	return d < 0 ? ZERO - n : ZERO + n;
 }
 
+struct ex_window
+ex_window_of(struct ex_rect r)
+{
+	return (struct ex_window){{{ex_window_coordinate(r.low.x),
+				       ex_window_coordinate(r.high.x)},
+	    {ex_window_coordinate(r.low.y), ex_window_coordinate(r.high.y)}}};
+}
+
+/* Coordinates beyond those of the infinities stand for these. */
+static double
+number_at(uint64_t coordinate)
+{
+	uint64_t n = coordinate < ZERO ? ZERO - coordinate : coordinate - ZERO;
+	uint64_t bits = n - ZERO / 2 + double_bits(LINEAR_MAX);
+	double size = HUGE_VAL;
+
+	if (n < ZERO / 2)
+		size = (double)(int64_t)n / LINEAR_SCALE;
+	else if (bits < double_bits(HUGE_VAL))
+		memcpy(&size, &bits, sizeof size);
+	return coordinate < ZERO ? -size : size;
+}
+
+struct ex_rect
+ex_window_bounds(const struct ex_window *w)
+{
+	const double step = 1 / LINEAR_SCALE;
+
+	return (struct ex_rect){{number_at(w->axes[0].min) - step,
+				    number_at(w->axes[1].min) - step},
+	    {number_at(w->axes[0].max) + step,
+		number_at(w->axes[1].max) + step}};
+}
+
 /* ---- terms ---- */
 
 /* masks[i] alternates between 2 to the power of i ones and as many zeros. */
@@ -49,8 +83,8 @@ gather(uint64_t n)
 	return n;
 }
 
-static void
-put_corner(struct buf *b, unsigned scale, const struct ex_window *r)
+void
+ex_window_put_corner(struct buf *b, unsigned scale, const struct ex_window *r)
 {
 	uint64_t x = r->axes[0].min, y = r->axes[1].min;
 
@@ -65,14 +99,13 @@ ex_window_put_term(struct buf *b, const struct ex_window *rectangle)
 	unsigned x = ex_box_point_of(rectangle->axes[0]).scale;
 	unsigned y = ex_box_point_of(rectangle->axes[1]).scale;
 
-	put_corner(b, x > y ? x : y, rectangle);
+	ex_window_put_corner(b, x > y ? x : y, rectangle);
 	for (int d = 0; (x || y) && d < 2; d++)
 		buf_be64(b, rectangle->axes[d].max);
 }
 
-/* Returns the class. Missing bytes read as zeros. */
-static unsigned
-get_term(struct str term, struct ex_window *r)
+unsigned
+ex_window_get_term(struct str term, struct ex_window *r)
 {
 	struct cur in = cur_of(term);
 	unsigned scale = cur_u8(&in);
@@ -119,7 +152,7 @@ ex_window_has(const struct ex_window *w, struct str term)
 {
 	struct ex_window r;
 
-	(void)get_term(term, &r);
+	(void)ex_window_get_term(term, &r);
 	for (int d = 0; d < 2; d++)
 		if (r.axes[d].min > w->axes[d].max ||
 		    r.axes[d].max < w->axes[d].min)
@@ -176,10 +209,10 @@ ex_window_next(const struct ex_window *w, struct str term, struct buf *to)
 {
 	struct ex_window at, next;
 
-	for (unsigned scale = get_term(term, &at); scale <= EX_BOX_CLASS_MAX;
-	     scale++) {
+	for (unsigned scale = ex_window_get_term(term, &at);
+	     scale <= EX_BOX_CLASS_MAX; scale++) {
 		if (first_from(corners_in(*w, scale), &at, &next)) {
-			put_corner(to, scale, &next);
+			ex_window_put_corner(to, scale, &next);
 			return true;
 		}
 		at.axes[0].min = at.axes[1].min = 0;

@@ -10,6 +10,7 @@
 #ifndef EXPR_INVERTED_WINDOW_H
 #define EXPR_INVERTED_WINDOW_H
 
+#include "expr/geometry/shape.h"
 #include "expr/inverted/box.h"
 
 #define EX_WINDOW_BYTES 32u
@@ -20,7 +21,19 @@ struct ex_window {
 
 /* Maps a number other than NaN to a coordinate that never falls as it rises. */
 uint64_t ex_window_coordinate(double d);
+/* No edge of r may be NaN. */
+struct ex_window ex_window_of(struct ex_rect r);
+/* Returns a rectangle with all numbers that have the window's coordinates, up
+ * to the rounding of its edges. */
+struct ex_rect ex_window_bounds(const struct ex_window *w);
+
 void ex_window_put_term(struct buf *b, const struct ex_window *rectangle);
+/* Appends what the terms of a class with the lower left corner of r begin with.
+ */
+void ex_window_put_corner(
+    struct buf *b, unsigned scale, const struct ex_window *r);
+/* Returns the class. Missing bytes read as zeros. */
+unsigned ex_window_get_term(struct str term, struct ex_window *r);
 
 struct str ex_window_encode(struct arena *a, const struct ex_window *w);
 /* Takes EX_WINDOW_BYTES bytes. */

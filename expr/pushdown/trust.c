@@ -43,6 +43,7 @@ static const struct {
     {.area = &ex_funcs_xid8},
     {.area = &ex_funcs_table_sample},
     {.area = &ex_funcs_former},
+    {.area = &ex_funcs_shape_relate},
     {.extension = "vector.",
 	.only = "distance product norm dims quantize _to_ add sub mul _eq _ne"},
     {.extension = "citext", .except = "regex replace split"},

@@ -1,7 +1,7 @@
 #include "sql/define/bind_exclusion.h"
 
 #include "expr/exclusion/footprint.h"
-#include "expr/geometry/shape.h"
+#include "expr/inverted/classes.h"
 #include "expr/inverted/gist.h"
 #include "expr/inverted/opclass.h"
 #include "sql/bind/operator.h"
@@ -28,7 +28,7 @@ is_member(const struct cl_index *x, const struct cl_index_column *c)
 
 	switch (ex_exclusion_op(c->excludes, c->type)) {
 	case EX_EXCLUDE_EQUAL:
-		return true;
+		return !ex_is_spatial(c->type) || !ex_index_is_gist(x);
 	case EX_EXCLUDE_UNEQUAL:
 		return inet_ops || (gist && ex_gist_is_scalar(c->type));
 	case EX_EXCLUDE_OVERLAP:
@@ -57,7 +57,8 @@ unfit(struct arena *a, const struct cl_index *x,
 {
 	static const char *const commutative[] = {
 	    "=", "<>", "&&", "-|-", "+", "*", "&", "|", "<->", NULL};
-	static const char *const unsupported[] = {"=", "*=", "~=", NULL};
+	static const char *const unsupported[] = {
+	    "=", "*=", "~=", "&&&", "~~=", "&/&", "~==", NULL};
 
 	if (is_one_of(c->excludes, unsupported) ||
 	    (str_eq(c->excludes, STR("&&")) &&

@@ -3,10 +3,12 @@
 
 #include "expr/array/array.h"
 #include "expr/extension/pg_trgm/trigram.h"
+#include "expr/extension/postgis/windows.h"
 #include "sql/plan/condition.h"
 #include "sql/plan/plan_int.h"
 
 /* Fractions for want of statistics. */
+#define GUESS_NEAR           0.001
 #define GUESS_EQUAL          0.005
 #define GUESS_CONTAINS       0.01
 #define GUESS_PATTERN        0.05
@@ -17,6 +19,8 @@
 /* Of a longer OR or array, so many parts stand for all. */
 #define PARTS_MAX      16u
 #define RANGE_ARMS_MAX 2u
+/* So many matches in the sample give a fraction to within a quarter. */
+#define HITS_ENOUGH 16u
 /* Further conditions are taken to remove no rows. */
 #define CLAUSES_MAX 64u
 
@@ -308,13 +312,53 @@ pattern_fraction(struct sql_profile *p, const struct expr *e, double guess)
 	return tried(p, e, guess);
 }
 
+static bool
+meets_any(struct geo_boxes p, struct geo_boxes q)
+{
+	for (uint32_t i = 0; i < p.n * q.n; i++)
+		if (ex_geo_boxes_meet(&p.items[i / q.n], &q.items[i % q.n]))
+			return true;
+	return false;
+}
+
+/* Tries the windows of a spatial test on the sample, whatever the test costs.
+ */
+static double
+spatial_fraction(
+    struct sql_profile *p, const struct expr *e, const struct geo_test *t)
+{
+	uint32_t side = e->args[0]->node == EX_CONST, hits = 0, n = 0;
+	const struct expr *other = e->args[!side];
+	const struct expr *limit = t->has_distance ? e->args[2] : other;
+	double guess = ex_geo_test_is_local(t) ? GUESS_NEAR : GUESS_CALL;
+	const struct sql_column_statistics *c =
+	    sql_profile_column(p, sql_subject_of(p->rel, e->args[side]).column);
+	struct geo_boxes windows;
+
+	if (!c || !c->sample || c->values.type != other->type ||
+	    !p->statistics->n_sample || p->rel->security || !is_known(other) ||
+	    other->u.con.null || !is_known(limit) || limit->u.con.null) {
+		p->guessed = true;
+		return guess;
+	}
+	windows = ex_geo_windows(
+	    t, side, other->u.con, t->has_distance ? limit->u.con.u.d : 0);
+	for (; n < p->statistics->n_sample && hits < HITS_ENOUGH; n++)
+		hits += !c->sample[n].null &&
+			meets_any(ex_geo_rectangles(c->sample[n]), windows);
+	return hits ? hits / (n + 0.5) : fmin(guess, 0.5 / n);
+}
+
 static double
 call_fraction(struct sql_profile *p, const struct expr *e)
 {
 	const char *op = operator_of(e);
 	struct sql_clause c = {.kind = SQL_CLAUSE_VALUES};
+	const struct geo_test *spatial = ex_geo_test_of(e->u.func);
 	double fraction;
 
+	if (spatial && op[0] != '=')
+		return spatial_fraction(p, e, spatial);
 	if (strcmp(op, "<>") == 0)
 		return read_comparison(p->rel, e, "=", &c) && c.subject.column
 			   ? complement(p, &c)

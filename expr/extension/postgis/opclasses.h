@@ -4,7 +4,7 @@
 
 #include "expr/inverted/opclass.h"
 
-#define GEO_OPCLASSES 3
+#define GEO_OPCLASSES 14
 extern const struct ex_opclass ex_geo_opclasses[GEO_OPCLASSES];
 
 #endif

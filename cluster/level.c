@@ -117,6 +117,14 @@ is_of_vectors(uint64_t id)
 	       (id >= 2163400 && id < 2163600);
 }
 
+/* The same for the extension postgis. */
+static bool
+is_of_postgis(uint64_t id)
+{
+	return (id >= 2900110 && id < 2900170) ||
+	       (id >= 2200000 && id < 2210000);
+}
+
 /* The third variant of citext, with its members. */
 static bool
 is_of_turkic_citext(uint64_t id)
@@ -144,6 +152,8 @@ cl_type_level(uint32_t type)
 		return CL_FEATURE_TURKIC_CASE;
 	if (is_of_vectors(type))
 		return CL_FEATURE_VECTORS;
+	if (is_of_postgis(type))
+		return CL_FEATURE_POSTGIS;
 	if (cl_is_extension_type(type) || cl_is_late_type(type) ||
 	    type == 1263 /* cstring[] */)
 		return CL_LEVEL_9;
@@ -196,6 +206,8 @@ cl_function_level(uint64_t id)
 		return CL_FEATURE_TURKIC_CASE;
 	if (is_of_vectors(id))
 		return CL_FEATURE_VECTORS;
+	if (is_of_postgis(id))
+		return CL_FEATURE_POSTGIS;
 	/* The functions of SQL/JSON and of XML's INDENT, and system_user. */
 	if ((id >= 1063200 && id <= 1063211) || id == 6311)
 		return CL_FEATURE_GRAMMAR_17;

@@ -24,6 +24,7 @@ check_area(const struct ex_extension *x, const struct ex_funcs *area)
 			continue;
 		CHECK(ex_extension_of_name(f->name) == x);
 		CHECK(x->level || cl_function_level(f->id) == CL_LEVEL_9);
+		CHECK(cl_function_level(f->id) >= x->level);
 	}
 	for (size_t i = 0; i < area->n_ops; i++) {
 		const struct ex_op *op = &area->ops[i];

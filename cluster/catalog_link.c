@@ -5,7 +5,9 @@
 #include "cluster/catalog_int.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/needs.h"
+#include "cluster/not_null_name.h"
 #include "cluster/oid.h"
+#include "cluster/options.h"
 #include "cluster/pending.h"
 
 /* An object's links follow from that object alone. So the code that added them
@@ -108,6 +110,23 @@ link_inner_name(const struct update *u, uint32_t schema, struct str name)
 }
 
 static void
+link_not_null(
+    const struct update *u, struct str owner, const struct cl_column *c)
+{
+	struct str details = c->not_null, key, name;
+
+	if (!(c->flags & CL_COL_NOT_NULL))
+		return;
+	while (cl_options_next(&details, &key, &name))
+		if (str_eq(key, CL_NOT_NULL_NAME)) {
+			link_name(u, name);
+			return;
+		}
+	if (owner.len + c->name.len > CL_NOT_NULL_UNCUT)
+		link_name(u, cl_not_null_stem(owner));
+}
+
+static void
 link_names(const struct update *u, const struct cl_object *o, struct str name)
 {
 	/* Members are numbered separately, and a link has one object per id. */
@@ -117,9 +136,12 @@ link_names(const struct update *u, const struct cl_object *o, struct str name)
 		link_inner_name(u, o->u.table.schema, o->u.table.pkey_name);
 		for (uint32_t i = 0; i < o->u.table.n_checks; i++)
 			link_name(u, o->u.table.checks[i].name);
+		for (uint32_t i = 0; i < o->u.table.n_columns; i++)
+			link_not_null(u, name, &o->u.table.columns[i]);
 	} else if (o->kind == CL_TYPE) {
 		link_inner_name(u, o->u.type.schema, o->u.type.multirange);
 		link_name(u, o->u.type.base.name);
+		link_not_null(u, name, &o->u.type.base);
 		for (uint32_t i = 0; i < o->u.type.n_checks; i++)
 			link_name(u, o->u.type.checks[i].name);
 	}

@@ -56,17 +56,26 @@ struct gw_analyze {
 };
 struct err *gw_analyze(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, struct gw_analyze *job);
-/* Replaces the table's statistics by an encoded `body`. If the table is not
- * committed yet, or the session has its own statistics, only those change. */
-struct err *gw_statistics_import(struct gw_stmt *s, struct arena *a,
-    const struct cl_table *t, struct str body, uint64_t rows);
 /* Stores the shared statistics of a table for its rewritten copy, if it can. */
 void gw_statistics_pass_on(struct gw_stmt *s, struct arena *a,
     const struct cl_table *from, const struct cl_table *to);
 /* Tells the other workers which tables this one has analyzed. */
 void gw_analyze_announce(struct gw_worker *w);
-/* To be called when a transaction has ended and released its locks. */
-void gw_analyze_end(struct gw_worker *w, struct gw_ops *ops, bool committed);
+/* To be called when a transaction has ended and released its locks. Returns a
+ * warning, in `a`, if the transaction's imports could not be stored. */
+struct err *gw_analyze_end(
+    struct gw_worker *w, struct arena *a, struct gw_ops *ops, bool committed);
+
+/* ---- imports; none of these calls yields ---- */
+
+/* Replaces the table's statistics by an encoded `body`. Only the session sees
+ * them until gw_analyze_end. */
+void gw_statistics_import(struct gw_stmt *s, const struct cl_table *t,
+    struct str body, uint64_t rows);
+/* The numbers of a transaction's savepoints ascend from 1. */
+void gw_statistics_savepoint(struct gw_ops *ops, uint32_t savepoint);
+/* Discards what was imported since that savepoint. */
+void gw_statistics_back(struct gw_ops *ops, uint32_t savepoint);
 
 /* ---- before ids are reused (cluster/object_ids.h) ---- */
 

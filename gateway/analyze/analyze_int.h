@@ -124,7 +124,7 @@ enum gw_occasion {
 struct err *gw_collect(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, struct gw_analyze *job,
     enum gw_occasion occasion);
-/* The same for gw_statistics_import. */
+/* Stores an encoded `body` at the nodes as the table's statistics. */
 struct err *gw_store_import(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, struct str body, uint64_t rows);
 /* Sums `count` over the table or its leaf partitions. */
@@ -151,5 +151,7 @@ const struct sql_statistics *gw_shared_statistics(
 
 void gw_own_put(struct gw_stmt *s, const struct cl_table *t,
     const struct gw_analyze *job, enum gw_occasion occasion, struct str body);
+/* Discards the transaction's imports for a table that it has analyzed again. */
+void gw_own_supersede(struct gw_stmt *s, const struct cl_table *t);
 
 #endif

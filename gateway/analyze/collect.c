@@ -458,6 +458,8 @@ finish(struct collecting *x, struct arena *a, struct gw_store *st,
 		how.previous = gw_statistics_newest(&x->stmt, a, t);
 	TRY(sql_analyze(a, &how, sample, &body));
 	metric_inc(M_GW_ANALYSES);
+	if (x->occasion == GW_BY_COMMAND)
+		gw_own_supersede(&x->stmt, t);
 	x->job->rows = sample->total;
 	x->job->sampled = sample->n;
 	if (!st || (x->job->uncommitted && !mutate("own_statistics_shared"))) {

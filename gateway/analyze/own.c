@@ -3,6 +3,8 @@
 #include "gateway/analyze/analyze_int.h"
 
 #include "base/guard.h"
+#include "base/map.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/worker/view.h"
 
@@ -22,6 +24,15 @@ struct deferred {
 	bool partitions;
 };
 
+/* Statistics that the transaction has imported. They hide all others. */
+struct imported {
+	struct arena *arena; /* of the body */
+	uint32_t oid;        /* 0: a later ANALYZE has superseded them */
+	uint32_t table, savepoint;
+	uint64_t rows;
+	struct str body;
+};
+
 struct gw_own_statistics {
 	struct arena *arena;
 	struct kept *kept; /* oldest first */
@@ -29,6 +40,9 @@ struct gw_own_statistics {
 	size_t bytes;
 	struct deferred *deferred;
 	uint32_t n_deferred, cap_deferred;
+	struct imported *imported; /* oldest first */
+	uint32_t n_imported, cap_imported;
+	uint32_t savepoint; /* the transaction's latest, or 0 */
 };
 
 static void
@@ -59,14 +73,18 @@ gw_analyze_attach(struct gw_worker *w, struct arena *a, struct gw_ops *ops)
 }
 
 static struct kept *
-find(const struct gw_stmt *s, uint32_t table)
+find_in(const struct gw_own_statistics *own, uint32_t table)
 {
-	const struct gw_own_statistics *own = s->ops->statistics;
-
 	for (uint32_t i = 0; own && i < own->n_kept; i++)
 		if (own->kept[i].head.table == table)
 			return &own->kept[i];
 	return NULL;
+}
+
+static struct kept *
+find(const struct gw_stmt *s, uint32_t table)
+{
+	return find_in(s->ops->statistics, table);
 }
 
 static uint64_t
@@ -77,29 +95,156 @@ leaf_keys(const void *arg, const struct cl_table *t)
 	return rows ? rows->count(rows, t->id) : 0;
 }
 
-void
-gw_own_put(struct gw_stmt *s, const struct cl_table *t,
-    const struct gw_analyze *job, enum gw_occasion occasion, struct str body)
+static void
+keep(struct gw_own_statistics *own, struct kept k)
 {
-	struct gw_own_statistics *own = s->ops->statistics;
-	struct kept *old = find(s, t->id);
-	struct kept k = {old ? old->head : (struct cl_analysis){.table = t->id},
-	    gw_held_new(body)};
-
-	if (old)
-		forget(own, old);
 	while (own->n_kept == KEPT_MAX || own->bytes > KEPT_BYTES)
 		forget(own, own->kept);
-	k.head.version++;
-	k.head.rows = gw_sum_leaves(s->catalog, t, leaf_keys, job->own);
-	if (occasion == GW_BY_COMMAND) {
-		k.head.manual_us = world_wall_us(s->worker->world);
-		k.head.manual_count++;
-	}
 	own->kept = arena_more(
 	    own->arena, own->kept, own->n_kept, &own->cap_kept, sizeof k);
 	own->kept[own->n_kept++] = k;
 	own->bytes += arena_bytes(k.held->arena);
+}
+
+/* Removes the table's entry, and returns its successor with this body. */
+static struct kept
+successor(struct gw_own_statistics *own, uint32_t table, struct str body)
+{
+	struct kept *old = find_in(own, table);
+	struct kept k = {old ? old->head : (struct cl_analysis){.table = table},
+	    gw_held_new(body)};
+
+	if (old)
+		forget(own, old);
+	k.head.version++;
+	return k;
+}
+
+static void
+note_command(struct kept *k, struct gw_worker *w)
+{
+	k->head.manual_us = world_wall_us(w->world);
+	k->head.manual_count++;
+}
+
+void
+gw_own_put(struct gw_stmt *s, const struct cl_table *t,
+    const struct gw_analyze *job, enum gw_occasion occasion, struct str body)
+{
+	struct kept k = successor(s->ops->statistics, t->id, body);
+
+	k.head.rows = gw_sum_leaves(s->catalog, t, leaf_keys, job->own);
+	if (occasion == GW_BY_COMMAND)
+		note_command(&k, s->worker);
+	keep(s->ops->statistics, k);
+}
+
+/* ---- imports ---- */
+
+static struct imported *
+find_import(const struct gw_stmt *s, const struct cl_table *t)
+{
+	const struct gw_own_statistics *own = s->ops->statistics;
+
+	for (uint32_t i = own ? own->n_imported : 0; i--;)
+		if (own->imported[i].oid == cl_table_oid(t))
+			return &own->imported[i];
+	return NULL;
+}
+
+static const struct sql_statistics *
+read_body(const struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    struct str body)
+{
+	const struct sql_statistics *decoded =
+	    sql_statistics_decode(a, arena_str(a, body));
+
+	return decoded ? sql_statistics_fit(a, decoded, s->catalog, t) : NULL;
+}
+
+/* A restore imports each column apart, so only a savepoint keeps a version. */
+void
+gw_statistics_import(
+    struct gw_stmt *s, const struct cl_table *t, struct str body, uint64_t rows)
+{
+	struct gw_own_statistics *own = s->ops->statistics;
+	struct imported *x = find_import(s, t);
+	struct arena *a;
+
+	if (!own)
+		return;
+	if (x && x->savepoint == own->savepoint) {
+		arena_free(x->arena);
+	} else {
+		own->imported = arena_more(own->arena, own->imported,
+		    own->n_imported, &own->cap_imported, sizeof *x);
+		x = &own->imported[own->n_imported++];
+	}
+	a = arena_new(own->arena, "statistics");
+	*x = (struct imported){a, cl_table_oid(t), t->id, own->savepoint, rows,
+	    arena_str(a, body)};
+}
+
+void
+gw_own_supersede(struct gw_stmt *s, const struct cl_table *t)
+{
+	for (struct imported *x; (x = find_import(s, t));)
+		x->oid = 0;
+}
+
+void
+gw_statistics_savepoint(struct gw_ops *ops, uint32_t savepoint)
+{
+	ops->statistics->savepoint = savepoint;
+}
+
+void
+gw_statistics_back(struct gw_ops *ops, uint32_t savepoint)
+{
+	struct gw_own_statistics *own = ops->statistics;
+
+	while (own->n_imported &&
+	       own->imported[own->n_imported - 1].savepoint >= savepoint)
+		arena_free(own->imported[--own->n_imported].arena);
+}
+
+static struct err *
+commit_import(struct gw_stmt *s, struct arena *a, struct gw_own_statistics *own,
+    const struct imported *x)
+{
+	const struct cl_table *t = cl_table_by_oid(s->catalog, x->oid);
+	struct kept k;
+
+	if (!cl_id_is_temp(x->table))
+		return t ? gw_store_import(s, a, t, x->body, x->rows) : NULL;
+	k = successor(own, x->table, x->body);
+	note_command(&k, s->worker);
+	keep(own, k);
+	return NULL;
+}
+
+/* Stores the last import of each table. The error lives in `a`. */
+static struct err *
+commit_imports(
+    struct gw_worker *w, struct arena *a, struct gw_own_statistics *own)
+{
+	struct map *done = map_new(a);
+	struct err *e = NULL;
+
+	for (uint32_t i = own->n_imported; !e && i--;) {
+		const struct imported *x = &own->imported[i];
+		struct arena *scratch;
+
+		if (!x->oid || map_get(done, MAP_KEY(&x->oid)))
+			continue;
+		map_put(done, MAP_KEY(&x->oid), done);
+		scratch = arena_new(a, "import");
+		e = commit_import(
+		    gw_analyzer_stmt(w, scratch), scratch, own, x);
+		e = e ? err_copy(a, e) : NULL;
+		arena_free(scratch);
+	}
+	return e;
 }
 
 /* ---- reading ---- */
@@ -159,12 +304,17 @@ gw_statistics_for_plan(struct gw_stmt *s, struct arena *a,
 	const struct cl_object *o = cl_find(s->catalog, CL_TABLE, t->id);
 	const struct sql_statistics *out = NULL;
 	struct guard_frame *guard;
+	const struct imported *imported;
 	const struct kept *k;
 
 	if (!o || !s->ops->statistics || s->within ||
 	    !(cl_id_is_temp(t->id) || gw_has_level(s, CL_FEATURE_STATISTICS)))
 		return NULL;
 	t = &o->u.table;
+	if ((imported = find_import(s, t))) {
+		out = read_body(s, a, t, imported->body);
+		return out && out->sampled ? out : NULL;
+	}
 	guard = guard_suspend();
 	if (needs_own(s, t, own) && gw_analyzes_automatically(t))
 		analyze_for_plan(s, a, t, own);
@@ -183,10 +333,13 @@ gw_statistics_newest(
 {
 	const struct kept *k = find(s, t->id);
 	const struct sql_statistics *stored;
+	const struct imported *imported = find_import(s, t);
 	struct gw_store *st;
 
+	if (imported)
+		return read_body(s, a, t, imported->body);
 	if (k && k->head.manual_count)
-		return gw_held_pin(k->held, a, s->catalog, t);
+		return read_body(s, a, t, k->held->body);
 	st = cl_id_is_temp(t->id) ? NULL : gw_store_survey(s, a, &t, 1);
 	stored = st ? sql_statistics_decode(a, gw_store_fetch(st, a)) : NULL;
 	return stored ? sql_statistics_fit(a, stored, s->catalog, t) : NULL;
@@ -202,6 +355,7 @@ gw_analyses_of(struct gw_stmt *s, struct arena *a,
 		const struct kept *k = find(s, tables[i]->id);
 		struct cl_analysis *head = &st->newest[i];
 
+		head->version += !!find_import(s, tables[i]);
 		if (!k || !k->head.manual_count)
 			continue;
 		head->version += k->head.version;
@@ -244,18 +398,6 @@ gw_analyze(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
 	return gw_collect(s, a, t, job, GW_BY_COMMAND);
 }
 
-struct err *
-gw_statistics_import(struct gw_stmt *s, struct arena *a,
-    const struct cl_table *t, struct str body, uint64_t rows)
-{
-	if (!s->ops->statistics)
-		return NULL;
-	if (!cl_id_is_temp(t->id) && !find(s, t->id) && !is_uncommitted(s, t))
-		return gw_store_import(s, a, t, body, rows);
-	gw_own_put(s, t, &(struct gw_analyze){0}, GW_BY_COMMAND, body);
-	return NULL;
-}
-
 void
 gw_statistics_pass_on(struct gw_stmt *s, struct arena *a,
     const struct cl_table *from, const struct cl_table *to)
@@ -280,21 +422,13 @@ gw_analyze_forget_own(struct gw_ops *ops, struct cl_id_range ids)
 			forget(own, &own->kept[i]);
 }
 
-void
-gw_analyze_end(struct gw_worker *w, struct gw_ops *ops, bool committed)
+static void
+repeat_analyses(struct gw_worker *w, struct gw_own_statistics *own, uint32_t n)
 {
-	struct gw_own_statistics *own = ops->statistics;
-	uint32_t n = committed ? own->n_deferred : 0;
 	struct err *e = NULL;
 	struct gw_stmt *s;
 	struct arena *a;
 
-	own->n_deferred = 0;
-	for (uint32_t i = own->n_kept; i--;)
-		if (!cl_id_is_temp(own->kept[i].head.table))
-			forget(own, &own->kept[i]);
-	if (!n)
-		return;
 	a = arena_new(own->arena, "analyze");
 	s = gw_analyzer_stmt(w, a);
 	/* The commit stands; an error leaves the rest to automatic analysis. */
@@ -311,4 +445,29 @@ gw_analyze_end(struct gw_worker *w, struct gw_ops *ops, bool committed)
 	}
 	arena_free(a);
 	gw_analyze_announce(w);
+}
+
+struct err *
+gw_analyze_end(
+    struct gw_worker *w, struct arena *a, struct gw_ops *ops, bool committed)
+{
+	struct gw_own_statistics *own = ops->statistics;
+	const uint32_t n = committed ? own->n_deferred : 0;
+	struct err *e = NULL;
+
+	own->n_deferred = own->savepoint = 0;
+	for (uint32_t i = own->n_kept; i--;)
+		if (!cl_id_is_temp(own->kept[i].head.table))
+			forget(own, &own->kept[i]);
+	if (n)
+		repeat_analyses(w, own, n);
+	if (committed && own->n_imported)
+		e = commit_imports(w, a, own);
+	gw_statistics_back(ops, 0);
+	if (!e)
+		return NULL;
+	e = ERR(a, ERRCODE_WARNING,
+	    "could not store the imported statistics: %s", e->message);
+	e->severity = ERR_WARNING;
+	return e;
 }

@@ -1,6 +1,7 @@
 #include "gateway/schema/not_null.h"
 
 #include "base/map.h"
+#include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/options.h"
@@ -179,9 +180,13 @@ describe(struct arena *a, const struct cl_catalog *c, const struct cl_table *t,
 	    check ? check->name : gw_not_null_detail(column, GW_NOT_NULL_NAME);
 	x.comment = check ? check->comment
 			  : gw_not_null_detail(column, GW_NOT_NULL_COMMENT);
-	x.local =
-	    !x.n_parents ||
-	    (t->n_parents && (check ? !check->inherited : x.name.len > 0));
+	if (check)
+		x.local = t->n_parents && !check->inherited;
+	else
+		x.local =
+		    x.name.len &&
+		    !gw_not_null_detail(column, GW_NOT_NULL_INHERITED).len;
+	x.local |= !x.n_parents;
 	x.oid = sql_not_null_oid(t, column, check);
 	return x;
 }
@@ -266,6 +271,27 @@ gw_table_not_null_by_oid(struct arena *a, const struct sql_env *env,
 	return NULL;
 }
 
+/* ---- keeping names ---- */
+
+bool
+gw_not_null_is_passed_on(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, struct str column)
+{
+	const struct cl_table *first;
+
+	return count_parents(a, c, t, column, &first) > 0;
+}
+
+bool
+gw_not_null_is_derived(const struct gw_not_null *x)
+{
+	return !x->check &&
+	       (!gw_not_null_detail(x->column, GW_NOT_NULL_NAME).len ||
+		   (x->local &&
+		       gw_not_null_detail(x->column, GW_NOT_NULL_INHERITED)
+			   .len));
+}
+
 void
 gw_not_null_keep_names(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, struct cl_column *columns)
@@ -276,8 +302,173 @@ gw_not_null_keep_names(struct arena *a, const struct sql_env *env,
 		return;
 	all = gw_not_nulls_of(a, env->catalog, t);
 	for (const struct gw_not_null *x = all.items; x < all.items + all.n;
+	     x++) {
+		struct cl_column *c = &columns[x->column - t->columns];
+
+		if (!gw_not_null_is_derived(x))
+			continue;
+		gw_not_null_set(a, c, GW_NOT_NULL_NAME, x->name);
+		gw_not_null_set(a, c, GW_NOT_NULL_INHERITED,
+		    x->local ? STR_NONE : GW_NOT_NULL_YES);
+	}
+}
+
+/* ---- choosing names ---- */
+
+/* Returns what precedes "_not_null" and a number, or nothing. */
+static struct str
+without_label(struct str name)
+{
+	const struct str label = STR("_" GW_NOT_NULL_LABEL);
+
+	while (name.len && name.p[name.len - 1] >= '0' &&
+	       name.p[name.len - 1] <= '9')
+		name.len--;
+	return name.len > label.len &&
+		       str_eq(str_skip(name, name.len - label.len), label)
+		   ? str_of(name.p, name.len - label.len)
+		   : STR_NONE;
+}
+
+void
+gw_not_null_visit_origins(const struct cl_catalog *c, uint32_t schema,
+    struct str name, void (*fn)(void *arg, const struct cl_object *o),
+    void *arg)
+{
+	const struct str parts = without_label(name);
+	const struct cl_object *o;
+
+	for (size_t n = 1; n <= parts.len; n++) {
+		const struct str owner = str_of(name.p, n);
+
+		if (name.p[n] != '_')
+			continue;
+		if (schema && (o = cl_find_relation(c, schema, owner)))
+			fn(arg, o);
+		for (size_t at = 0;
+		     !schema && (o = cl_each_with_name(c, owner, &at));)
+			fn(arg, o);
+	}
+	/* A cut between characters can leave three bytes unused. */
+	for (size_t at = 0;
+	     parts.len + 3 >= CL_NOT_NULL_UNCUT &&
+	     (o = cl_each_with_name(c, cl_not_null_stem(parts), &at));)
+		fn(arg, o);
+}
+
+/* A search for a name among the constraints of a table's neighbours. */
+struct clash {
+	struct arena *arena;
+	const struct cl_catalog *catalog;
+	const struct cl_table *table;
+	struct str name;
+	bool found;
+};
+
+static bool
+is_neighbour(const struct clash *x, const struct cl_table *t)
+{
+	return t && t->schema == x->table->schema && t->id != x->table->id;
+}
+
+static void
+match_stored_ev(void *arg, const struct cl_object *o)
+{
+	struct clash *x = arg;
+	const struct cl_table *t = o->kind == CL_TABLE ? &o->u.table : NULL;
+
+	if (o->kind == CL_FOREIGN)
+		x->found |= str_eq(o->u.foreign.name, x->name) &&
+			    is_neighbour(x, cl_catalog_table(x->catalog,
+						o->u.foreign.table));
+	if (!is_neighbour(x, t))
+		return;
+	x->found |= str_eq(t->pkey_name, x->name) ||
+		    gw_checks_find(t->checks, t->n_checks, x->name);
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		x->found |=
+		    cl_column_is_visible(&t->columns[i]) &&
+		    str_eq(gw_not_null_detail(&t->columns[i], GW_NOT_NULL_NAME),
+			x->name);
+}
+
+static void
+match_derived_ev(void *arg, const struct cl_object *o)
+{
+	struct clash *x = arg;
+
+	if (o->kind == CL_TABLE && is_neighbour(x, &o->u.table)) {
+		struct arena *a = arena_new(x->arena, "names");
+
+		x->found |= !!gw_not_null_named(
+		    gw_not_nulls_of(a, x->catalog, &o->u.table), x->name);
+		arena_free(a);
+	}
+}
+
+static bool
+is_taken_in_schema(struct clash x)
+{
+	const uint32_t schema = x.table->schema;
+	const struct cl_object *o = cl_find_relation(x.catalog, schema, x.name);
+
+	x.found = o && o->kind == CL_INDEX && o->u.index.constraint;
+	cl_visit_constraint_name(
+	    x.catalog, schema, x.name, match_stored_ev, &x);
+	gw_not_null_visit_origins(
+	    x.catalog, schema, x.name, match_derived_ev, &x);
+	return x.found;
+}
+
+/* The names of t's constraints, without those that are yet to be chosen. */
+static struct map *
+own_names(struct arena *a, const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct gw_not_nulls all = gw_not_nulls_of(a, c, t);
+	struct map *names = other_names(a, c, t);
+
+	for (const struct gw_not_null *x = all.items; x < all.items + all.n;
 	     x++)
-		if (x->local && !x->check)
-			gw_not_null_set(a, &columns[x->column - t->columns],
-			    GW_NOT_NULL_NAME, x->name);
+		if (gw_not_null_detail(x->column, GW_NOT_NULL_NAME).len ||
+		    !gw_not_null_detail(x->column, GW_NOT_NULL_DECLARED).len)
+			map_put(names, x->name, names);
+	return names;
+}
+
+static struct str
+choose_name(struct clash x, struct str column, struct map *own)
+{
+	struct arena *a = x.arena;
+
+	x.name = gw_object_name(a, x.table->name, column, GW_NOT_NULL_LABEL);
+	for (unsigned i = 1; map_get(own, x.name) || is_taken_in_schema(x); i++)
+		x.name = gw_object_name(a, x.table->name, column,
+		    arena_printf(a, GW_NOT_NULL_LABEL "%u", i));
+	map_put(own, x.name, own);
+	return x.name;
+}
+
+struct str
+gw_not_null_new_name(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, struct str column)
+{
+	return choose_name(
+	    (struct clash){a, c, .table = t}, column, own_names(a, c, t));
+}
+
+void
+gw_not_null_name_declared(struct arena *a, const struct cl_catalog *c,
+    const struct cl_table *t, struct cl_column *columns)
+{
+	struct map *own = own_names(a, c, t);
+
+	for (struct cl_column *x = columns; x < columns + t->n_columns; x++) {
+		if (!gw_not_null_detail(x, GW_NOT_NULL_DECLARED).len)
+			continue;
+		gw_not_null_set(a, x, GW_NOT_NULL_DECLARED, STR_NONE);
+		if (!gw_not_null_detail(x, GW_NOT_NULL_NAME).len)
+			gw_not_null_set(a, x, GW_NOT_NULL_NAME,
+			    choose_name((struct clash){a, c, .table = t},
+				x->name, own));
+	}
 }

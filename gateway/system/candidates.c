@@ -4,8 +4,9 @@
 
 #include "base/order.h"
 #include "cluster/catalog_link.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
-#include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "sql/bind/large_object.h"
 #include "sql/bind/user_type.h"
 
@@ -110,51 +111,57 @@ gw_with_name(struct gw_fill *f, struct str name)
 	return sorted(list);
 }
 
-/* No link leads from a derived or inherited name of a NOT NULL to its table.
- * Only the names that other kinds of constraint get by default are excluded. */
-static bool
-may_name_not_null(struct str name)
+struct origins {
+	struct gw_fill *fill;
+	struct gw_candidates *list;
+};
+
+/* A descendant may show the name of a NOT NULL without storing it. */
+static void
+add_origin_ev(void *arg, const struct cl_object *o)
 {
-	static const char *const endings[] = {
-	    "_pkey", "_fkey", "_key", "_check"};
+	const struct origins *x = arg;
+	struct gw_fill *f = x->fill;
+	const struct cl_table **all;
+	uint32_t n;
 
-	for (size_t i = 0; i < sizeof endings / sizeof *endings; i++) {
-		const struct str end = str_c(endings[i]);
-
-		if (name.len > end.len &&
-		    str_eq(str_skip(name, name.len - end.len), end))
-			return false;
+	if (o->kind != CL_TABLE) {
+		add(f, x->list, o);
+	} else if (f->env->postgres >= 18 &&
+		   o->u.table.database == f->env->database) {
+		all = cl_descendants(f->arena, f->catalog, &o->u.table, &n);
+		for (uint32_t i = 0; i < n; i++)
+			add(f, x->list,
+			    cl_find(f->catalog, CL_TABLE, all[i]->id));
 	}
-	return true;
 }
 
-/* gw_in_database alone would lack the foreign keys and triggers of `named`. */
-static struct gw_candidates
-with_whole_database(struct gw_fill *f, struct gw_candidates named)
+/* Adds the tables and domains that may have a NOT NULL of this name. */
+static void
+add_not_nulls(struct gw_fill *f, struct gw_candidates *list, struct str name)
 {
-	struct gw_candidates all = gw_in_database(f);
+	struct origins x = {f, list};
+	const struct cl_object *o;
 
-	for (uint32_t i = 0; i < named.n; i++)
-		add(f, &all, named.items[i]);
-	return sorted(all);
+	if (f->env->postgres >= 17)
+		gw_not_null_visit_origins(
+		    f->catalog, 0, name, add_origin_ev, &x);
+	for (size_t at = 0; f->env->postgres >= 18 &&
+			    (o = cl_each_with_name(f->catalog, name, &at));)
+		if (o->kind == CL_TABLE &&
+		    cl_child_each(f->catalog, &o->u.table, &(size_t){0}) &&
+		    gw_not_null_named(
+			gw_not_nulls_of(f->arena, f->catalog, &o->u.table),
+			name))
+			add_origin_ev(&x, o);
 }
 
 struct gw_candidates
 gw_with_constraint(struct gw_fill *f, struct str name)
 {
-	const struct str label = STR("_" GW_NOT_NULL_LABEL);
 	struct gw_candidates list = gw_with_name(f, name);
 
-	if (f->env->postgres >= 18 && may_name_not_null(name))
-		return with_whole_database(f, list);
-	for (size_t i = 1; f->env->postgres >= 17 && i < name.len; i++) {
-		if (!str_has_prefix(str_skip(name, i), label))
-			continue;
-		/* The name of the domain may have been cut. */
-		if (name.len >= ARRAY_NAME_CUT)
-			return with_whole_database(f, list);
-		add_named(f, &list, str_of(name.p, i));
-	}
+	add_not_nulls(f, &list, name);
 	return sorted(list);
 }
 
@@ -199,8 +206,8 @@ gw_tables_with_constraint(struct gw_fill *f, struct str name)
 	struct gw_candidates list = {0};
 	const struct cl_object *o;
 
-	if (f->env->postgres >= 18 && may_name_not_null(name))
-		return gw_in_database(f);
+	if (f->env->postgres >= 18)
+		add_not_nulls(f, &list, name);
 	for (size_t at = 0; (o = cl_each_with_name(c, name, &at));)
 		add(f, &list,
 		    cl_find(c, CL_TABLE,

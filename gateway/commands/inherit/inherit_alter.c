@@ -4,6 +4,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "gateway/commands/inherit/inherit.h"
+#include "gateway/commands/table/alter_not_null.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/checks.h"
@@ -618,6 +619,7 @@ gw_inherit_alter(struct gw_alter_run *x)
 	if (!inheritable)
 		return gw_alter_run_commands(x);
 	TRY(open_family(x, &f));
+	TRY(gw_not_null_keep_below(x));
 	TRY(plan_top(&f, x));
 	for (uint32_t i = 1; i < f.n; i++)
 		TRY(release_doomed_columns(&f, f.order[i], x));

@@ -3,6 +3,7 @@
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/target.h"
 #include "gateway/schema/await_change.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/worker/access.h"
 
 #define WRONG_TYPE ERRCODE_WRONG_OBJECT_TYPE
@@ -195,6 +196,7 @@ add_parent(struct gw_edit *e)
 	TRY(check_unpartitioned(e->a, e->table));
 	TRY(hold_below(e, parent));
 	TRY(check_triggers(e));
+	gw_not_null_keep_names(e->a, &e->env, e->table, e->columns);
 	TRY(gw_inherit_append(
 	    e->a, parent, &e->table->parents, &e->table->n_parents));
 	return gw_check_child(e, parent, e->table);
@@ -249,6 +251,7 @@ remove_parent(struct gw_edit *e)
 		return ERR(e->a, ERRCODE_UNDEFINED_TABLE,
 		    "relation \"%.*s\" is not a parent of relation \"%.*s\"",
 		    STR_FMT(parent->name), STR_FMT(t->name));
+	gw_not_null_keep_names(e->a, &e->env, t, e->columns);
 	t->parents = left;
 	t->n_parents = n;
 	gw_inherit_release(e->a, e->env.catalog, t);

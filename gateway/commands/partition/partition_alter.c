@@ -3,7 +3,9 @@
 #include "cluster/oid.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
+#include "gateway/commands/table/alter_not_null.h"
 #include "gateway/schema/checks.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/txn/txn_schema.h"
 
@@ -262,6 +264,19 @@ gw_keep_column_properties(struct arena *a, struct sql_alter_cmd *cmd)
 			own->items[own->n++] = all.items[i];
 }
 
+static bool
+declares_not_null(
+    const struct gw_alter_run *x, const struct cl_table *t, const char *column)
+{
+	const struct gw_not_null *own =
+	    x->p->env.postgres >= 18
+		? gw_not_null_on(gw_not_nulls_of(x->a, x->p->env.catalog, t),
+		      str_c(column))
+		: NULL;
+
+	return own && own->local && own->n_parents;
+}
+
 /* Turns a sub-command of `parent` into that of its partition t. Returns false
  * if there is none. */
 static bool
@@ -274,6 +289,8 @@ translate(struct gw_alter_run *x, const struct cl_table *parent,
 		return !cmd->if_exists || !cl_table_column(t, str_c(cmd->name));
 	case SQL_ALTER_DROP_COLUMN:
 		return cl_table_column(t, str_c(cmd->name)) != NULL;
+	case SQL_ALTER_DROP_NOT_NULL:
+		return !declares_not_null(x, t, cmd->name);
 	case SQL_ALTER_DROP_CONSTRAINT:
 	case SQL_ALTER_VALIDATE:
 		cmd->name = constraint_in(x, parent, cmd->name, t);
@@ -288,7 +305,6 @@ translate(struct gw_alter_run *x, const struct cl_table *parent,
 	case SQL_ALTER_SET_DEFAULT:
 	case SQL_ALTER_DROP_DEFAULT:
 	case SQL_ALTER_SET_NOT_NULL:
-	case SQL_ALTER_DROP_NOT_NULL:
 	case SQL_ALTER_DROP_EXPRESSION:
 	case SQL_ALTER_SET_EXPRESSION:
 	case SQL_ALTER_STATISTICS:
@@ -374,6 +390,7 @@ gw_partition_alter(struct gw_alter_run *x)
 	TRY(gw_detach_check_alter(x));
 	for (uint32_t i = 0; i < x->n_cmds; i++)
 		TRY(check_on_parent(x, x->cmds[i]));
+	TRY(gw_not_null_keep_below(x));
 	if (!x->stmt->only || drops_key_alone(x))
 		plan_below(x, x->t, *x->stmt, &steps);
 	for (uint32_t i = steps.n; i-- > 0;)

@@ -215,6 +215,31 @@ set_place(struct gw_change *ch, const struct cl_table *t, uint32_t parent,
 	}
 }
 
+/* The NOT NULL constraints of t keep their names when it leaves its parent, or
+ * joins `parent`. Those that the new parent has too are no longer local. */
+static void
+keep_not_nulls(
+    struct gw_edit *e, const struct cl_table *t, const struct cl_table *parent)
+{
+	struct cl_object o = *cl_ddl_find(e->ch->ddl, CL_TABLE, t->id);
+	struct cl_column *columns = arena_dup(
+	    e->a, o.u.table.columns, o.u.table.n_columns * sizeof *columns);
+
+	o.u.table.columns = columns;
+	gw_not_null_keep_names(e->a, &e->env, &o.u.table, columns);
+	for (struct cl_column *c = columns;
+	     parent && c < columns + o.u.table.n_columns; c++) {
+		const struct cl_column *above =
+		    cl_table_column(parent, c->name);
+
+		if (above && gw_has_not_null(e->a, parent, above) &&
+		    gw_not_null_detail(c, GW_NOT_NULL_NAME).len)
+			gw_not_null_set(
+			    e->a, c, GW_NOT_NULL_INHERITED, GW_NOT_NULL_YES);
+	}
+	cl_ddl_replace(e->ch->ddl, &o);
+}
+
 static struct err *
 find_again(struct gw_change *ch, uint32_t id, const struct cl_table **out)
 {
@@ -242,6 +267,9 @@ attach(struct gw_edit *e)
 	TRY(gw_partition_check_bound(
 	    e->a, &e->env, level, t->name, x->values, &bound));
 	TRY(gw_check_child(e, e->table, t));
+	/* CREATE TABLE has no such statement. */
+	if (e->run->stmt)
+		keep_not_nulls(e, t, e->table);
 	set_place(e->ch, t, cl_table_oid(e->table),
 	    sql_part_bound_encode(e->a, &bound));
 	gw_change_see(e->ch);
@@ -447,6 +475,7 @@ unlink_partition(struct gw_edit *e)
 	struct cl_object o;
 
 	TRY(find_detached(e, &t));
+	keep_not_nulls(e, t, NULL);
 	o = *cl_ddl_find(e->ch->ddl, CL_TABLE, t->id);
 	o.u.table.partitioning.parent = 0;
 	o.u.table.partitioning.bound = NULL;
@@ -487,6 +516,7 @@ detach(struct gw_edit *e)
 	((struct detaching *)e->arg)->attached = before;
 	gw_triggers_disinherit(e->ch, t);
 	release_objects(e->ch, t);
+	keep_not_nulls(e, t, NULL);
 	set_place(e->ch, t, 0, NULL);
 	return NULL;
 }

@@ -8,7 +8,6 @@
 #include "gateway/commands/table/alter.h"
 #include "gateway/commands/table/alter_not_null.h"
 #include "gateway/routine/event.h"
-#include "gateway/schema/not_null.h"
 #include "gateway/schema/stale_index.h"
 #include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
@@ -140,7 +139,7 @@ append_column(struct gw_edit *e)
 	if (e->run->below)
 		c->not_null = STR_NONE;
 	else if (c->flags & CL_COL_NOT_NULL)
-		gw_not_null_keep_names(e->a, &e->env, t, e->columns);
+		gw_edit_name_not_null(e, c);
 	return plan_row_type(e, x, c);
 }
 

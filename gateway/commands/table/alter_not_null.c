@@ -4,6 +4,7 @@
 #include "cluster/publication.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/not_null.h"
+#include "gateway/worker/access.h"
 #include "sql/bind/check.h"
 
 #define BAD_STATE ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE
@@ -47,6 +48,15 @@ set_name(struct gw_edit *e, struct str name)
 	return NULL;
 }
 
+void
+gw_edit_name_not_null(struct gw_edit *e, struct cl_column *c)
+{
+	if (e->env.postgres < 18)
+		return;
+	gw_not_null_set(e->a, c, GW_NOT_NULL_DECLARED, GW_NOT_NULL_YES);
+	gw_not_null_name_declared(e->a, e->env.catalog, e->table, e->columns);
+}
+
 /* The bit takes the place of a check that was NOT VALID. */
 static struct err *
 absorb_check(struct gw_edit *e, struct cl_check check)
@@ -60,8 +70,10 @@ absorb_check(struct gw_edit *e, struct cl_check check)
 		    STR_FMT(check.name), STR_FMT(t->name));
 	gw_checks_remove(e->a, &t->checks, &t->n_checks, check.name);
 	gw_not_null_set(e->a, e->column, GW_NOT_NULL_COMMENT, check.comment);
-	if (!check.inherited && !t->partitioning.parent)
-		gw_not_null_set(e->a, e->column, GW_NOT_NULL_NAME, check.name);
+	gw_not_null_set(e->a, e->column, GW_NOT_NULL_NAME, check.name);
+	if (check.inherited || t->partitioning.parent)
+		gw_not_null_set(
+		    e->a, e->column, GW_NOT_NULL_INHERITED, GW_NOT_NULL_YES);
 	return NULL;
 }
 
@@ -85,12 +97,20 @@ set_not_null(struct gw_edit *e)
 		return absorb_check(e, *check);
 	}
 	if (e->env.postgres < 18 || e->run->below ||
-	    (already && (!e->table->n_parents || on_column(e)->local)))
+	    (already && on_column(e)->local))
 		return NULL;
 	e->unchanged = false;
 	e->cosmetic = already;
-	return set_name(
-	    e, e->cmd->word ? str_c(e->cmd->word) : on_column(e)->name);
+	if (already) {
+		gw_not_null_keep_names(e->a, &e->env, e->table, e->columns);
+		gw_not_null_set(
+		    e->a, e->column, GW_NOT_NULL_INHERITED, STR_NONE);
+	} else if (e->cmd->word) {
+		TRY(set_name(e, str_c(e->cmd->word)));
+	} else {
+		gw_edit_name_not_null(e, e->column);
+	}
+	return NULL;
 }
 
 struct err *
@@ -146,33 +166,138 @@ gw_alter_drop_not_null(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	return gw_alter_edit_column(x, cmd, drop_not_null, NULL);
 }
 
+/* ---- descendants ---- */
+
+/* Runs an edit of a descendant, in the statement's transaction. */
+static struct err *
+edit_below(struct gw_alter_run *x, const struct cl_table *t,
+    const struct sql_alter_cmd *cmd, gw_editor *edit)
+{
+	struct gw_alter_run run = {x->p, x->a, t, .below = true};
+
+	TRY(gw_must_own(&x->p->stmt, x->a, t->owner, "table", t->name));
+	TRY(gw_alter_atomic(x));
+	return gw_alter_edit_column(&run, cmd, edit, NULL);
+}
+
+static struct err *
+keep_names(struct gw_edit *e)
+{
+	e->cosmetic = true;
+	gw_not_null_keep_names(e->a, &e->env, e->table, e->columns);
+	return NULL;
+}
+
+/* Whether the sub-command can give the column's NOT NULL to the table's
+ * children, or take it from them. */
+static bool
+concerns(const struct sql_alter_cmd *cmd, struct str column)
+{
+	const struct sql_constraint *c = cmd->constraint;
+
+	switch (cmd->kind) {
+	case SQL_ALTER_ADD_CONSTRAINT:
+		for (uint32_t i = 0;
+		     c->kind == SQL_CON_PRIMARY_KEY && i < c->n_columns; i++)
+			if (str_eq(str_c(c->columns[i]), column))
+				return true;
+		return c->not_null || c->using_index;
+	case SQL_ALTER_ADD_COLUMN:
+	case SQL_ALTER_DROP_COLUMN:
+	case SQL_ALTER_SET_NOT_NULL:
+	case SQL_ALTER_DROP_NOT_NULL:
+		return str_eq(str_c(cmd->name), column);
+	default:
+		return false;
+	}
+}
+
+/* A partition cannot keep what it has only inherited. */
+static const struct gw_not_null *
+endangered(const struct gw_alter_run *x, const struct cl_table *t)
+{
+	const struct gw_not_nulls all =
+	    gw_not_nulls_of(x->a, x->p->env.catalog, t);
+
+	for (const struct gw_not_null *n = all.items; n < all.items + all.n;
+	     n++)
+		for (uint32_t i = 0; i < x->n_cmds; i++)
+			if (gw_not_null_is_derived(n) &&
+			    (n->local || t->n_parents) &&
+			    concerns(x->cmds[i], n->column->name))
+				return n;
+	return NULL;
+}
+
+struct err *
+gw_not_null_keep_below(struct gw_alter_run *x)
+{
+	const struct cl_table **all;
+	uint32_t n;
+
+	if (x->p->env.postgres < 18)
+		return NULL;
+	all = cl_descendants(x->a, x->p->env.catalog, x->t, &n);
+	for (uint32_t i = 1; i < n; i++) {
+		const struct gw_not_null *own = endangered(x, all[i]);
+
+		if (own)
+			TRY(edit_below(x, all[i],
+			    &(struct sql_alter_cmd){SQL_ALTER_SET_NOT_NULL,
+				.name = arena_cstr(x->a, own->column->name)},
+			    keep_names));
+	}
+	return NULL;
+}
+
 /* ---- RENAME CONSTRAINT ---- */
 
 static struct err *
 rename_bit(struct gw_edit *e)
 {
 	e->cosmetic = true;
+	gw_not_null_keep_names(e->a, &e->env, e->table, e->columns);
 	return set_name(e, str_c(e->cmd->word));
 }
 
-/* The constraints of descendants follow, as they have no names of their own. */
+/* A descendant that has not stored the name follows by itself. */
 struct err *
 gw_not_null_rename(
     struct gw_alter_run *x, const struct sql_rename *r, bool *found)
 {
 	const struct gw_not_null *own = gw_not_null_named(
 	    gw_not_nulls_of(x->a, x->p->env.catalog, x->t), str_c(r->part));
+	struct sql_alter_cmd cmd = {SQL_ALTER_SET_NOT_NULL, .word = r->to};
+	const struct cl_table **all;
+	uint32_t n;
 
 	*found = own && !own->check && x->p->env.postgres >= 18;
 	if (!*found)
 		return NULL;
+	all = cl_descendants(x->a, x->p->env.catalog, x->t, &n);
+	if (r->only && n > 1)
+		return ERR(x->a, BAD_TABLE,
+		    "inherited constraint \"%s\" must be renamed in child "
+		    "tables "
+		    "too",
+		    r->part);
 	if (own->n_parents)
 		return ERR(x->a, BAD_TABLE,
 		    "cannot rename inherited constraint \"%s\"", r->part);
-	return gw_alter_edit_column(x,
-	    &(struct sql_alter_cmd){SQL_ALTER_SET_NOT_NULL,
-		.name = arena_cstr(x->a, own->column->name), .word = r->to},
-	    rename_bit, NULL);
+	cmd.name = arena_cstr(x->a, own->column->name);
+	if (n > 1)
+		TRY(gw_alter_atomic(x));
+	TRY(gw_alter_edit_column(x, &cmd, rename_bit, NULL));
+	all = cl_descendants(x->a, x->p->env.catalog, x->t, &n);
+	for (uint32_t i = 1; i < n; i++) {
+		const struct cl_column *c =
+		    cl_table_column(all[i], str_c(cmd.name));
+
+		if (c && str_eq(gw_not_null_detail(c, GW_NOT_NULL_NAME),
+			     str_c(r->part)))
+			TRY(edit_below(x, all[i], &cmd, rename_bit));
+	}
+	return NULL;
 }
 
 /* ---- the form of a sub-command ---- */
@@ -289,6 +414,64 @@ check_repeats(struct gw_alter_run *x, const struct gw_not_null *own,
 	return NULL;
 }
 
+static const char *
+new_name(const struct gw_alter_run *x, const char *column)
+{
+	return arena_cstr(x->a,
+	    gw_not_null_new_name(x->a, x->p->env.catalog, x->t, str_c(column)));
+}
+
+static struct sql_constraint
+as_named_check(
+    const struct gw_alter_run *x, struct sql_constraint c, const char *column)
+{
+	c.name = c.name ? c.name : new_name(x, column);
+	return gw_not_null_as_check(x->a, c, column);
+}
+
+/* A new primary key stores no name for the NOT NULL of its column. If the
+ * derived one is taken, SET NOT NULL chooses another. */
+static void
+name_key_column(struct gw_alter_run *x, struct str column)
+{
+	const struct cl_column *c = cl_table_column(x->t, column);
+
+	if (x->p->env.postgres >= 18 &&
+	    !(c && gw_has_not_null(x->a, x->t, c)) &&
+	    !str_eq(gw_not_null_new_name(x->a, x->p->env.catalog, x->t, column),
+		gw_object_name(x->a, x->t->name, column, GW_NOT_NULL_LABEL)))
+		append_named(x, SQL_ALTER_SET_NOT_NULL, column);
+}
+
+static struct err *
+add_primary_key(struct gw_alter_run *x, const struct sql_constraint *c)
+{
+	const struct cl_object *o =
+	    c->using_index ? cl_find_relation(x->p->env.catalog, x->t->schema,
+				 str_c(c->using_index))
+			   : NULL;
+
+	for (uint32_t i = 0; i < c->n_columns; i++) {
+		TRY(check_descendants(x, c->columns[i]));
+		if (c->temporal)
+			append_named(
+			    x, SQL_ALTER_SET_NOT_NULL, str_c(c->columns[i]));
+		else
+			name_key_column(x, str_c(c->columns[i]));
+	}
+	for (uint32_t i = 0;
+	     o && o->kind == CL_INDEX && o->u.index.table == x->t->id &&
+	     i < o->u.index.n_columns;
+	     i++) {
+		const struct cl_column *column =
+		    cl_table_column_id(x->t, o->u.index.columns[i].column);
+
+		if (column)
+			name_key_column(x, column->name);
+	}
+	return NULL;
+}
+
 static struct err *
 add(struct gw_alter_run *x, const struct gw_not_null *own,
     struct sql_constraint c, const char *column)
@@ -304,7 +487,7 @@ add(struct gw_alter_run *x, const struct gw_not_null *own,
 			      .name = column, .word = c.name});
 		return NULL;
 	}
-	c = gw_not_null_as_check(x->a, c, column);
+	c = as_named_check(x, c, column);
 	append(x, (struct sql_alter_cmd){SQL_ALTER_ADD_CONSTRAINT,
 		      .constraint = arena_dup(x->a, &c, sizeof c)});
 	return NULL;
@@ -340,9 +523,12 @@ add_column(struct gw_alter_run *x, struct sql_alter_cmd cmd)
 	for (uint32_t i = 0; i < list->n; i++)
 		if (list->items[i].kind == SQL_CON_NOT_NULL &&
 		    (list->items[i].no_inherit || is_virtual(x, cmd.name)))
-			list->items[i] = gw_not_null_as_check(
-			    x->a, list->items[i], cmd.name);
+			list->items[i] =
+			    as_named_check(x, list->items[i], cmd.name);
 	append(x, cmd);
+	for (uint32_t i = 0; i < list->n; i++)
+		if (list->items[i].kind == SQL_CON_PRIMARY_KEY)
+			name_key_column(x, str_c(cmd.name));
 }
 
 /* Returns the constraint that the sub-command is about, or NULL. */
@@ -396,15 +582,8 @@ gw_not_null_translate(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		if (c->kind == SQL_CON_NOT_NULL)
 			return add(x, subject_of(x, cmd, c->columns[0]), *c,
 			    c->columns[0]);
-		for (uint32_t i = 0;
-		     (c->kind == SQL_CON_PRIMARY_KEY || c->temporal == 'p') &&
-		     i < c->n_columns;
-		     i++)
-			TRY(check_descendants(x, c->columns[i]));
-		for (uint32_t i = 0; c->temporal == 'p' && i < c->n_columns;
-		     i++)
-			append_named(
-			    x, SQL_ALTER_SET_NOT_NULL, str_c(c->columns[i]));
+		if (c->kind == SQL_CON_PRIMARY_KEY || c->temporal == 'p')
+			TRY(add_primary_key(x, c));
 		break;
 	case SQL_ALTER_DROP_NOT_NULL:
 	case SQL_ALTER_DROP_CONSTRAINT:

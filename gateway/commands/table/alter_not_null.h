@@ -10,6 +10,12 @@
 struct err *gw_not_null_translate(
     struct gw_alter_run *x, const struct sql_alter_cmd *cmd);
 
+/* Names the NOT NULL that the statement has just given to the column. */
+void gw_edit_name_not_null(struct gw_edit *e, struct cl_column *c);
+/* Stores those derived names in the descendants of x->t that the statement
+ * would change. */
+struct err *gw_not_null_keep_below(struct gw_alter_run *x);
+
 /* cmd->word of SET NOT NULL is the constraint's name, or NULL. */
 gw_alter_binder gw_alter_set_not_null, gw_alter_drop_not_null;
 /* 23502 if the column is NULL in some row. */

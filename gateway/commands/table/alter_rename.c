@@ -73,7 +73,11 @@ rename_table_column(struct gw_edit *e)
 				 e->a, e->table->name, r->part, "rename")
 			   : no_such_column(e->a, r->part);
 	TRY(gw_edit_claim_name(e, r->to));
-	gw_not_null_keep_names(e->a, &e->env, e->table, e->columns);
+	/* A partition is renamed after its parent, whose name it goes on using.
+	 */
+	if (!gw_not_null_is_passed_on(
+		e->a, e->env.catalog, e->table, str_c(r->to)))
+		gw_not_null_keep_names(e->a, &e->env, e->table, e->columns);
 	e->columns[c - e->table->columns].name = str_c(r->to);
 	TRY(check_unconverted(e->ch, e->env,
 	    cl_find(e->ch->catalog, CL_TABLE, e->table->id),

@@ -43,6 +43,12 @@ struct err *gw_making_not_null(
     struct making *m, struct cl_column *col, const struct sql_constraint *c);
 struct err *gw_making_not_null_named(
     struct making *m, const char *name, const struct sql_constraint *c);
+/* The columns of a LIKE clause, with the details that their copies get. */
+const struct cl_column *gw_making_like_columns(
+    struct making *m, const struct gw_like *like);
+/* The name for an unnamed check, which may stand for a NOT NULL. */
+struct str gw_making_check_name(
+    struct making *m, struct str column, const struct cl_check *check);
 void gw_making_virtual_not_nulls(struct making *m);
 struct err *gw_making_name_not_nulls(struct making *m);
 

@@ -1,8 +1,15 @@
 /* The NOT NULL constraints of a new table (gateway/schema/not_null.h). */
+#include "cluster/publication.h"
 #include "gateway/commands/table/create_int.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/not_null.h"
+
+static void
+declare(struct making *m, struct cl_column *col)
+{
+	gw_not_null_set(m->a, col, GW_NOT_NULL_DECLARED, GW_NOT_NULL_YES);
+}
 
 static void
 note_not_null_check(
@@ -12,15 +19,12 @@ note_not_null_check(
 	m->checks[m->n_checks++] = arena_dup(m->a, &c, sizeof c);
 }
 
-/* Earlier versions ignore the name. The statement's own constraint gets one in
- * any case, which also marks it as local. */
+/* Earlier versions ignore the name. */
 struct err *
 gw_making_not_null(
     struct making *m, struct cl_column *col, const struct sql_constraint *c)
 {
-	struct str name = gw_not_null_detail(col, GW_NOT_NULL_NAME);
-	const struct str derived = gw_object_name(
-	    m->a, str_c(m->ct->table.name), col->name, GW_NOT_NULL_LABEL);
+	const struct str name = gw_not_null_detail(col, GW_NOT_NULL_NAME);
 
 	if (c->no_inherit) {
 		note_not_null_check(m, col, *c);
@@ -30,13 +34,13 @@ gw_making_not_null(
 	if (m->p->env.postgres < 18)
 		return NULL;
 	if (c->name && name.len && !str_eq(name, str_c(c->name)) &&
-	    !str_eq(name, derived) && !m->ct->n_likes)
+	    !m->ct->n_likes)
 		return ERR(m->a, ERRCODE_SYNTAX_ERROR,
 		    "conflicting not-null constraint names \"%.*s\" and \"%s\"",
 		    STR_FMT(name), c->name);
-	if (c->name || (!name.len && m->t->n_parents))
-		gw_not_null_set(m->a, col, GW_NOT_NULL_NAME,
-		    c->name ? str_c(c->name) : derived);
+	if (c->name)
+		gw_not_null_set(m->a, col, GW_NOT_NULL_NAME, str_c(c->name));
+	declare(m, col);
 	return NULL;
 }
 
@@ -51,6 +55,51 @@ gw_making_not_null_named(
 		    "column \"%s\" of relation \"%s\" does not exist", name,
 		    m->ct->table.name);
 	return gw_making_not_null(m, &m->columns[i], c);
+}
+
+/* A partition derives the names from its parent, and a copy keeps them. */
+const struct cl_column *
+gw_making_like_columns(struct making *m, const struct gw_like *like)
+{
+	const struct cl_table *t =
+	    cl_catalog_table(m->p->env.catalog, like->id);
+	struct cl_column *columns =
+	    NEW_N(m->a, struct cl_column, like->n_columns + 1);
+
+	for (uint32_t i = 0; i < like->n_columns; i++)
+		columns[i] = like->columns[i];
+	if (t && !m->ct->partition_of) {
+		struct cl_table source = *t;
+
+		source.columns = columns;
+		source.n_columns = like->n_columns;
+		gw_not_null_keep_names(m->a, &m->p->env, &source, columns);
+	}
+	for (struct cl_column *c = columns; c < columns + like->n_columns;
+	     c++) {
+		if (m->ct->partition_of)
+			c->not_null = STR_NONE;
+		gw_not_null_set(m->a, c, GW_NOT_NULL_INHERITED, STR_NONE);
+		if (!like->clause->comments)
+			gw_not_null_set(m->a, c, GW_NOT_NULL_COMMENT, STR_NONE);
+	}
+	return columns;
+}
+
+/* Before the check is added, so that its name is not among the table's. */
+struct str
+gw_making_check_name(
+    struct making *m, struct str column, const struct cl_check *check)
+{
+	const struct cl_table shape = {.schema = m->t->schema,
+	    .name = m->t->name,
+	    .checks = m->t->checks,
+	    .n_checks = m->t->n_checks};
+
+	return check->not_null ? gw_not_null_new_name(
+				     m->a, m->p->env.catalog, &shape, column)
+			       : gw_checks_name(m->a, shape.checks,
+				     shape.n_checks, shape.name, column, check);
 }
 
 /* Rows store NULL for a virtual column, so its NOT NULL becomes a check. */
@@ -71,11 +120,27 @@ gw_making_virtual_not_nulls(struct making *m)
 	}
 }
 
+/* A primary key, a serial and an identity declare a NOT NULL too. */
+static void
+declare_implied(struct making *m)
+{
+	for (uint32_t i = 0; i < m->t->n_columns; i++)
+		if (m->columns[i].flags & CL_COL_NOT_NULL &&
+		    cl_column_is_visible(&m->columns[i]) &&
+		    !m->ct->partition_of &&
+		    (!m->t->n_parents ||
+			cl_ids_have(m->t->pkey, m->t->n_pkey, i + 1)))
+			declare(m, &m->columns[i]);
+	for (uint32_t i = 0; i < m->t->n_sequences; i++)
+		declare(m, &m->columns[m->sequences[i].column]);
+}
+
 /* Once the table has all its columns and checks. */
 struct err *
 gw_making_name_not_nulls(struct making *m)
 {
-	const struct cl_table shape = {.name = m->t->name,
+	const struct cl_table shape = {.schema = m->t->schema,
+	    .name = m->t->name,
 	    .pkey_name = m->t->pkey_name,
 	    .columns = m->columns,
 	    .n_columns = m->t->n_columns,
@@ -105,7 +170,9 @@ gw_making_name_not_nulls(struct making *m)
 			    "exists",
 			    STR_FMT(name), STR_FMT(shape.name));
 	}
-	if (!m->ct->partition_of)
+	declare_implied(m);
+	gw_not_null_name_declared(m->a, m->p->env.catalog, &shape, m->columns);
+	if (m->t->n_parents)
 		gw_not_null_keep_names(m->a, &m->p->env, &shape, m->columns);
 	return NULL;
 }

@@ -713,8 +713,7 @@ make_checks(struct making *m)
 		TRY(sql_check_define(m->a, &m->p->env, &shape, c->expr,
 		    &check.condition, &column));
 		if (!c->name)
-			check.name = gw_checks_name(m->a, m->t->checks,
-			    m->t->n_checks, m->t->name, column, &check);
+			check.name = gw_making_check_name(m, column, &check);
 		if (m->ct->partition_by)
 			TRY(gw_partition_check_inherits(m->a, m->t->name, c));
 		if (check.not_null &&
@@ -779,10 +778,6 @@ copy_column(
 	c->inherited = false;
 	c->generated = like->clause->generated ? c->generated : NULL;
 	c->is_virtual &= like->clause->generated;
-	if (m->ct->partition_of)
-		c->not_null = STR_NONE;
-	else if (!like->clause->comments)
-		gw_not_null_set(m->a, c, GW_NOT_NULL_COMMENT, STR_NONE);
 	c->comment = like->clause->comments ? c->comment : STR_NONE;
 	c->storage = like->clause->storage ? c->storage : 0;
 	c->compression = like->clause->compression ? c->compression : 0;
@@ -821,13 +816,15 @@ add_likes(struct making *m, uint32_t i)
 {
 	for (uint32_t k = 0; k < m->ct->n_likes; k++) {
 		const struct gw_like *like = &m->likes[k];
+		const struct cl_column *columns;
 
 		if (like->clause->before != i)
 			continue;
+		columns = gw_making_like_columns(m, like);
 		for (uint32_t c = 0; c < like->n_columns; c++)
-			if (!(like->columns[c].flags &
+			if (!(columns[c].flags &
 				(CL_COL_HIDDEN | CL_COL_DROPPED)))
-				TRY(copy_column(m, like, &like->columns[c]));
+				TRY(copy_column(m, like, &columns[c]));
 		for (uint32_t c = 0; c < like->n_checks; c++)
 			if (like->clause->constraints ||
 			    like->checks[c].not_null)

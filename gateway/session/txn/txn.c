@@ -531,6 +531,16 @@ fails_early(struct gw_session *s, struct gw_portal *p)
 	    &(struct gw_doom_check){&p->stmt, s->reads, s->overlay});
 }
 
+static void
+end_statistics(struct gw_session *s, struct gw_portal *p, bool committed)
+{
+	struct err *warning =
+	    gw_analyze_end(s->w, p->arena, &s->ops, committed);
+
+	if (warning)
+		gw_session_notice(s, warning);
+}
+
 struct err *
 gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 {
@@ -555,7 +565,7 @@ gw_txn_statement_end(struct gw_session *s, struct gw_portal *p, struct err *e)
 	gw_txn_xid_end(s, p, !e);
 	gw_temp_end(s->temp, !e);
 	gw_notify_end(s, !e, e);
-	gw_analyze_end(s->w, &s->ops, !e);
+	end_statistics(s, p, !e);
 	if (!ends_block(p->st->stmt))
 		gw_counting_transaction(s, !e);
 	return e;
@@ -771,6 +781,7 @@ savepoint(struct gw_session *s, struct arena *a, const char *name)
 	sp->portals = s->portals_made;
 	sp->locks = gw_rowlocks_savepoint(s->locks);
 	gw_uses_savepoint(s->relations, sp->locks);
+	gw_statistics_savepoint(&s->ops, sp->locks);
 	sp->columns = s->columns.n;
 	sp->schema = gw_txn_schema_mark(s);
 	sp->deferred = sql_deferred_mark(s->deferred);
@@ -813,6 +824,7 @@ roll_back(struct gw_session *s, struct arena *a, struct gw_savepoint *sp,
 	sql_deferred_cut(s->deferred, sp->deferred);
 	gw_temp_cut(s->temp, &sp->temp);
 	gw_notify_cut(s, sp->notifications);
+	gw_statistics_back(&s->ops, sp->locks);
 	unlock_since(s, sp);
 	gw_settings_back(s->settings, sp->settings);
 	return NULL;
@@ -1055,7 +1067,7 @@ finish(
 	gw_txn_xid_end(s, p, commit && !e);
 	end_block(s, p, commit && !e);
 	gw_notify_end(s, commit && !e, e);
-	gw_analyze_end(s->w, &s->ops, commit && !e);
+	end_statistics(s, p, commit && !e);
 	gw_counting_transaction(s, commit && !e);
 	TRY(e);
 	return t->chain ? start(s, p, &k) : NULL;

@@ -1,6 +1,7 @@
 /* The functions by which a dump of version 18 restores and clears statistics.
  * As in PostgreSQL, a bad statistic gives a warning and the result false, so
- * that a restore continues. A missing or foreign table is an error. */
+ * that a restore continues. So does one that is not kept. A missing or foreign
+ * table is an error. */
 #include "base/guard.h"
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
@@ -43,9 +44,9 @@ enum {
 	CORRELATION,
 	COMMON,
 	FREQUENCIES,
-	BOUNDS
+	BOUNDS,
+	UNUSED_FROM /* the planner has no use for the rest in this form */
 };
-/* The planner has no use for those after BOUNDS in this form. */
 static const struct field of_column[] = {{"schemaname", EX_TEXT},
     {"relname", EX_TEXT}, {"version", EX_INT4}, {"attname", EX_TEXT},
     {"inherited", EX_BOOL}, {"attnum", EX_INT2}, {"null_frac", F4},
@@ -185,7 +186,7 @@ open_table(struct import *x)
 	return NULL;
 }
 
-static struct err *
+static void
 store(struct import *x)
 {
 	struct sql_statistics *s = &x->statistics;
@@ -206,13 +207,37 @@ store(struct import *x)
 	if (body.len > SQL_STATISTICS_BYTES_MAX ||
 	    !sql_statistics_decode(x->arena, body)) {
 		SKIP(x, "these statistics cannot be stored");
-		return NULL;
+		return;
 	}
-	return gw_statistics_import(
-	    gw_session_stmt(x->session), x->arena, x->table, body, s->rows);
+	gw_statistics_import(
+	    gw_session_stmt(x->session), x->table, body, s->rows);
+}
+
+static void
+not_kept(struct import *x, const char *what)
+{
+	warn(x, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    arena_printf(x->arena,
+		"%s of \"%.*s\" are not imported, because the planner does not "
+		"use them",
+		what, STR_FMT(x->given[RELATION].u.s)));
 }
 
 /* ---- tables ---- */
+
+/* Every dump has the size of each index, and nothing is lost with it. */
+static void
+skip_index_size(struct import *x)
+{
+	struct err *notice = ERR(x->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "the size of index \"%.*s\" is not imported, because it follows "
+	    "from that of its table",
+	    STR_FMT(x->given[RELATION].u.s));
+
+	notice->severity = ERR_NOTICE;
+	gw_session_notice(x->session, notice);
+	x->complete = false;
+}
 
 BODY(restore_relation)
 {
@@ -225,9 +250,11 @@ BODY(restore_relation)
 	tuples = x.given[TUPLES];
 	if (!tuples.null && !(tuples.u.d >= -1 && tuples.u.d < 0x1p63)) {
 		SKIP(&x, "argument \"reltuples\" must not be less than -1.0");
-	} else if (!tuples.null && tuples.u.d >= 0 && x.table) {
+	} else if (!x.table) {
+		skip_index_size(&x);
+	} else if (!tuples.null && tuples.u.d >= 0) {
 		x.statistics.rows = (uint64_t)tuples.u.d;
-		TRY(store(&x));
+		store(&x);
 	}
 	ex_set_bool(out, x.complete);
 	return NULL;
@@ -242,7 +269,9 @@ BODY(clear_relation)
 	TRY(open_table(&x));
 	ex_set_str(out, STR(""));
 	x.statistics.rows = 0;
-	return x.table ? store(&x) : NULL;
+	if (x.table)
+		store(&x);
+	return NULL;
 }
 
 /* ---- columns ---- */
@@ -281,7 +310,7 @@ is_kept(const struct import *x)
 }
 
 /* Replaces the column's statistics, or removes them if d is NULL. */
-static struct err *
+static void
 put_column(struct import *x, uint32_t id, const struct sql_distribution *d)
 {
 	struct sql_statistics *s = &x->statistics;
@@ -296,7 +325,7 @@ put_column(struct import *x, uint32_t id, const struct sql_distribution *d)
 		columns[n++] = (struct sql_column_statistics){id, *d, NULL};
 	s->columns = columns;
 	s->n_columns = n;
-	return store(x);
+	store(x);
 }
 
 static void
@@ -425,8 +454,17 @@ import_column(struct import *x)
 	struct sql_distribution d;
 
 	TRY(find_column(x, &c));
-	if (!is_kept(x) || x->table->open || c->is_virtual)
+	if (!is_kept(x) || x->table->open || c->is_virtual) {
+		not_kept(x, x->given[INHERITED].u.b && !is_kept(x)
+				? "the inheritance statistics"
+				: "these column statistics");
 		return NULL;
+	}
+	for (size_t i = UNUSED_FROM; i < COUNT(of_column); i++)
+		if (!x->given[i].null) {
+			not_kept(x, "the statistics on elements and ranges");
+			break;
+		}
 	old = sql_statistics_column(&x->statistics, c->id);
 	d = old ? old->values
 		: (struct sql_distribution){
@@ -439,8 +477,14 @@ import_column(struct import *x)
 	if (ex_type(d.type)->cmp && !c->domain) {
 		TRY(read_common(x, &d));
 		TRY(read_bounds(x, &d));
+	} else if (!x->given[COMMON].null || !x->given[BOUNDS].null) {
+		not_kept(x, arena_printf(x->arena,
+				"the common values and the histogram of column "
+				"\"%.*s\"",
+				STR_FMT(c->name)));
 	}
-	return put_column(x, c->id, &d);
+	put_column(x, c->id, &d);
+	return NULL;
 }
 
 BODY(restore_column)
@@ -452,6 +496,8 @@ BODY(restore_column)
 	TRY(open_table(&x));
 	if (x.table)
 		TRY(import_column(&x));
+	else
+		not_kept(&x, "the index statistics");
 	ex_set_bool(out, x.complete);
 	return NULL;
 }
@@ -472,7 +518,9 @@ BODY(clear_column)
 	if (!x.table)
 		return NULL;
 	TRY(find_column(&x, &c));
-	return is_kept(&x) ? put_column(&x, c->id, NULL) : NULL;
+	if (is_kept(&x))
+		put_column(&x, c->id, NULL);
+	return NULL;
 }
 
 #define TXT EX_TEXT

@@ -18,11 +18,20 @@ create function own_row() returns trigger language plpgsql as $$
 begin update t set a = a + 1 returning old.virtual into new.enforced; return new; end $$;
 create trigger own_row before update on period for each row execute function own_row();
 insert into period values (7);
+create table old_parent (a int not null, b int) partition by list (a);
+create table old_part partition of old_parent (b not null) default;
 alter database :db set skaidb.postgres_version = 18;
 \connect :db
 update period set period = 1 returning enforced;
 select conname from pg_constraint where conrelid = 't'::regclass order by 1;
 select count(*) from pg_class c left join pg_type t on t.oid = reltype where relkind = 'v' and t.oid is null;
+-- The NOT NULL constraints of an earlier version have names that searches find, and that stay.
+create table old (parent_a int not null);
+alter table old_parent alter b set not null;
+alter table old_parent detach partition old_part;
+select conrelid::regclass, conname from pg_constraint
+where conname in ('old_parent_a_not_null', 'old_parent_a_not_null1', 'old_part_b_not_null') order by 2, 1;
+alter table old_part drop constraint old_parent_a_not_null;
 -- The way back is refused while an object needs version 18.
 alter table t add b int generated always as (a + 1);
 \set VERBOSITY sqlstate

@@ -2,6 +2,7 @@
 
 #include "base/fiber.h"
 #include "base/guard.h"
+#include "expr/record/composite.h"
 
 void
 ex_user_types_use(const struct ex_user_types *hook)
@@ -34,12 +35,33 @@ ex_quotes_all(void)
 	return hook && hook->quotes_all && hook->quotes_all(hook->arg);
 }
 
+static void
+describe_composite(
+    struct arena *a, const struct ex_composite *c, struct ex_user_type *out)
+{
+	struct ex_field *fields = NEW_N(a, struct ex_field, c->n_fields);
+
+	for (uint32_t i = 0; i < c->n_fields; i++)
+		fields[i] = (struct ex_field){
+		    c->fields[i].name.p, c->fields[i].type, -1};
+	out->name = c->type.name;
+	out->shape = (struct ex_shape){c->n_fields, fields, NULL};
+}
+
 bool
 ex_user_type(struct arena *a, uint32_t oid, struct ex_user_type *out)
 {
 	const struct ex_user_types *hook = *fiber_local();
+	const struct ex_composite *composite = ex_composite(oid);
 
 	*out = (struct ex_user_type){0};
+	if (composite) {
+		describe_composite(a, composite, out);
+		/* The hook qualifies the name. */
+		if (hook && hook->describe)
+			(void)hook->describe(hook->arg, a, oid, out);
+		return true;
+	}
 	return hook && hook->describe && ex_type_kind(oid) != EX_KIND_BUILTIN &&
 	       !(oid & EX_USER_ARRAY) && hook->describe(hook->arg, a, oid, out);
 }

@@ -5,8 +5,9 @@
  * PostgreSQL raises an error. */
 #include "base/guard.h"
 #include "expr/expr_int.h"
+#include "expr/extension/extension.h"
+#include "expr/record/composite.h"
 #include "expr/record/layout.h"
-#include "expr/record/record_int.h"
 #include "expr/scalar/lsn.h"
 #include "expr/type_impl.h"
 
@@ -27,8 +28,8 @@ cmp_fields(struct val x, struct val y)
 	return (p.n > q.n) - (p.n < q.n);
 }
 
-static int
-record_cmp(struct val x, struct val y)
+int
+ex_record_cmp(struct val x, struct val y)
 {
 	struct arena *a;
 	int c;
@@ -128,8 +129,9 @@ ex_record_compare_images(struct arena *a, struct val x, struct val y, int *out)
 	return compare(a, x, y, FOR_IMAGE, out);
 }
 
-static void
-key_enc(struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
+void
+ex_record_key_enc(
+    struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
 {
 	struct ex_record r = ex_record_open(v);
 	struct buf body;
@@ -145,8 +147,9 @@ key_enc(struct buf *b, enum cl_tag tag, struct cl_key_order o, struct val v)
 	arena_free(body.arena);
 }
 
-static bool
-key_dec(struct cur *from, struct cl_key_order o, struct arena *a, struct val *v)
+bool
+ex_record_key_dec(
+    struct cur *from, struct cl_key_order o, struct arena *a, struct val *v)
 {
 	struct val *values = NULL;
 	uint32_t n = 0, cap = 0;
@@ -166,20 +169,13 @@ key_dec(struct cur *from, struct cl_key_order o, struct arena *a, struct val *v)
 	return !ex_record_make(a, v->type, NULL, values, n, v);
 }
 
-#define RECORD_COMMON                                                          \
-	.len = -1, .tag = CL_TAG_RECORD, .in = ex_record_in,                   \
-	.out = ex_record_out, .recv = ex_record_recv, .send = ex_record_send,  \
-	.cmp = record_cmp, .key_enc = key_enc, .key_dec = key_dec,             \
-	.row_enc = ex_row_enc_bytes, .row_dec = ex_record_row_dec,             \
-	.needs_session = true
-
 const struct ex_type ex_type_def_record = {
     .oid = EX_RECORD,
     .name = "record",
     .sql_name = "record",
     .category = 'P',
     .array = EX_RECORD_ARRAY,
-    RECORD_COMMON,
+    EX_RECORD_COMMON,
 };
 
 const struct ex_type ex_type_def_composite = {
@@ -187,7 +183,7 @@ const struct ex_type ex_type_def_composite = {
     .name = "record",
     .sql_name = "record",
     .category = 'C',
-    RECORD_COMMON,
+    EX_RECORD_COMMON,
 };
 
 const struct ex_type ex_type_def_table_row = {
@@ -195,5 +191,13 @@ const struct ex_type ex_type_def_table_row = {
     .name = "record",
     .sql_name = "record",
     .category = 'C',
-    RECORD_COMMON,
+    EX_RECORD_COMMON,
 };
+
+const struct ex_composite *
+ex_composite(uint32_t oid)
+{
+	return ex_is_extension_type(oid) && ex_type_is_record(oid)
+		   ? (const void *)ex_type(oid)
+		   : NULL;
+}

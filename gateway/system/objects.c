@@ -84,7 +84,8 @@ gw_class_column(const struct gw_class *c, int64_t attnum)
 		column = cl_column_by_attnum(c->table, (uint32_t)attnum);
 	else if (c->kind == 'v' && attnum <= c->object->u.view.n_columns)
 		column = &c->object->u.view.columns[attnum - 1];
-	else if (c->kind == 'c' && attnum <= c->object->u.type.n_fields)
+	else if (c->kind == 'c' && c->object &&
+		 attnum <= c->object->u.type.n_fields)
 		column = &c->object->u.type.fields[attnum - 1];
 	return column && !(column->flags & CL_COL_DROPPED) ? column : NULL;
 }

@@ -1,4 +1,5 @@
 /* Calls of functions. */
+#include "expr/agg/partitionwise.h"
 #include "expr/property.h"
 #include "expr/text/collation.h"
 #include "expr/xml/xml.h"
@@ -283,6 +284,61 @@ bind_func(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	return sql_make_call(b, f, args, n, e->position, out);
 }
 
+/* Puts the named arguments of a window function in their positions. Returns
+ * false, and changes nothing, if no window function has those names. */
+static bool
+order_window_arguments(
+    const struct sql_call *call, struct expr **args, uint32_t n)
+{
+	const struct ex_agg *g;
+
+	for (size_t at = 0; (g = ex_extension_agg_at(at)); at++) {
+		const struct ex_partitionwise *f = ex_partitionwise(g);
+		struct expr *placed[EX_AGG_ARGS_MAX] = {NULL};
+		uint32_t found = 0;
+
+		if (!f || g->n_args != n ||
+		    strcmp(ex_member_name(g->name), call->name.name) != 0)
+			continue;
+		for (uint32_t k = 0; k < n; k++)
+			for (uint32_t i = 0; i < n && !placed[k]; i++)
+				if (call->arg_names[i]
+					? !strcmp(
+					      call->arg_names[i], f->names[k])
+					: i == k) {
+					placed[k] = args[i];
+					found++;
+				}
+		if (found < n)
+			continue;
+		memcpy(args, placed, n * sizeof *placed);
+		return true;
+	}
+	return false;
+}
+
+/* An extension may give one name to aggregates and to plain functions, as
+ * postgis does with ST_Union. A function that fits the arguments comes first.
+ */
+static bool
+calls_aggregate(struct sql_bind *b, const struct sql_expr *e,
+    struct expr **args, uint32_t n)
+{
+	const struct sql_call *call = e->u.call;
+	struct ex_call_form form = {.name = str_c(call->name.name), .n = n};
+	const struct ex_func *f;
+
+	if (call->arg_names)
+		return order_window_arguments(call, args, n);
+	if (!sql_is_aggregate_call(e, n))
+		return false;
+	if (!ex_extension_next_with(form.name, &(size_t){0}))
+		return true;
+	form.types = types_of(b, args, n);
+	return sql_find_function(
+		   b->arena, b->env, call->name.schema, &form, &f) != NULL;
+}
+
 /* Stored SQL may have the former name of an extension's schema, so the schema
  * is looked up only to explain why nothing was found. */
 static struct err *
@@ -292,7 +348,7 @@ bind_qualified(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 	const struct sql_name *name = &e->u.call->name;
 	const struct sql_env *env = c->b->env;
 	struct arena *a = c->b->arena;
-	struct err *r = !e->u.call->arg_names && sql_is_aggregate_call(e, n)
+	struct err *r = calls_aggregate(c->b, e, args, n)
 			    ? sql_bind_aggregate(c, e, args, n, out)
 			    : bind_func(c, e, args, n, out);
 
@@ -372,7 +428,7 @@ sql_bind_call(struct sql_ectx *c, const struct sql_expr *e, struct expr **args,
 		return bind_func(c, e, args, n, out);
 	if (call->name.schema && strcmp(call->name.schema, "pg_catalog") != 0)
 		return bind_qualified(c, e, args, n, out);
-	if (!call->arg_names && sql_is_aggregate_call(e, n))
+	if (calls_aggregate(c->b, e, args, n))
 		return sql_bind_aggregate(c, e, args, n, out);
 	TRY(sql_bind_match(c, e, args, n, out));
 	return *out ? NULL : bind_func(c, e, args, n, out);

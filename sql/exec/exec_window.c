@@ -5,6 +5,8 @@
  * An aggregate follows the frame: it adds the rows that enter and removes the
  * rows that leave. It starts over if it cannot remove a row, and for each frame
  * that EXCLUDE splits. */
+#include "expr/agg/partitionwise.h"
+#include "expr/array/array.h"
 #include "sql/exec/build.h"
 #include "sql/exec/frame.h"
 #include "sql/exec/spill/sorter.h"
@@ -23,7 +25,8 @@ struct call {
 	void *state; /* NULL: it has to start over */
 	struct sql_span held;
 	struct arena *value_arena;
-	struct val value; /* for `held` */
+	struct val value;        /* for `held` */
+	struct ex_array results; /* of a partitionwise function, still unread */
 };
 
 struct window {
@@ -320,12 +323,33 @@ ntile(struct window *w, struct call *c, struct val *out)
 }
 
 static struct err *
+partitionwise(struct window *w, struct call *c, struct val *out)
+{
+	struct ex_agg_ctx ctx = c->ctx;
+
+	if (!c->state) {
+		arena_reset(c->ctx.keep);
+		arena_reset(c->value_arena);
+		c->state = arena_alloc(c->ctx.keep, ex_agg_size(c->ctx.agg));
+		TRY(add_rows(w, c, 0, w->partition.n_rows));
+		ctx.ex.arena = c->value_arena;
+		ctx.type = ex_type_array(c->bound->type);
+		TRY(ex_agg_finish(&ctx, c->state, &c->value));
+		c->results = ex_array_open(c->value);
+	}
+	(void)ex_array_next(&c->results, out);
+	return NULL;
+}
+
+static struct err *
 window_function(struct window *w, struct call *c, struct val *out)
 {
 	const struct sql_partition *p = &w->partition;
 	enum ex_window_func f = (enum ex_window_func)c->bound->agg->variant;
 
 	*out = val_null(c->bound->type);
+	if (ex_partitionwise(c->bound->agg))
+		return partitionwise(w, c, out);
 	switch (f) {
 	case EX_ROW_NUMBER:
 		*out = val_int(EX_INT8, (int64_t)p->position + 1);
@@ -382,7 +406,8 @@ start(struct window *w)
 			c->on_demand[i] = sql_fold(x, c->bound->on_demand[i]);
 			c->is_volatile = true;
 		}
-		if (c->bound->agg->kind == EX_AGG_WINDOW)
+		if (c->bound->agg->kind == EX_AGG_WINDOW &&
+		    !ex_partitionwise(c->bound->agg))
 			continue;
 		c->behind = sql_reader_new(w->partition.rows);
 		c->ctx = (struct ex_agg_ctx){c->bound->agg, c->bound->type,

@@ -202,8 +202,12 @@ shift_leaf(struct geo *leaf, void *arg)
 
 BODY(shift_longitude)
 {
+	struct geo *g;
+
 	UNUSED(n);
-	return map_leaves(ctx->arena, args[0], shift_leaf, NULL, out);
+	TRY(ex_geo_decode_linear(ctx->arena, args[0], "ST_ShiftLongitude", &g));
+	ex_geo_each_leaf(g, shift_leaf, NULL);
+	return ex_geo_encode(ctx->arena, g, out);
 }
 
 #define MAP(properties, id, name, body, ...)                                   \

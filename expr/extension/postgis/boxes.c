@@ -71,7 +71,9 @@ include_heights(const struct geo *g, struct geo_box3d *box)
 	guard_poll();
 	for (uint32_t i = 0; i < g->n; i++)
 		if (!ex_geo_is_leaf(g->kind)) {
-			include_heights(g->parts[i], box);
+			/* As in PostGIS, holes do not count. */
+			if (g->kind != GEO_POLYGON || i == 0)
+				include_heights(g->parts[i], box);
 		} else if (g->kind != GEO_CIRCULARSTRING || i % 2 == 0) {
 			box->zmin = fmin(box->zmin, g->points[i].z);
 			box->zmax = fmax(box->zmax, g->points[i].z);

@@ -59,9 +59,10 @@ search(struct arena *a, const struct operands *o, enum measure m, double limit)
 {
 	struct geo_link link = {.distance = NAN};
 
-	if (m == NEAREST || m == FARTHEST)
-		return (m == NEAREST ? ex_geo_nearest : ex_geo_farthest)(
-		    o->x, o->y);
+	if (m == NEAREST)
+		return ex_geo_nearest(a, o->x, o->y);
+	if (m == FARTHEST)
+		return ex_geo_farthest(o->x, o->y);
 	if (m == LEAST_3D && o->x->g->has_z && o->y->g->has_z)
 		link.distance = ex_geo_least_distance_3d(a, o->x, o->y);
 	else if (m != WITHIN)

@@ -236,10 +236,28 @@ nearest(
 	return s.best;
 }
 
-struct geo_link
-ex_geo_nearest(struct geo_outline *x, struct geo_outline *y)
+/* The outline of the first part of o that meets `other`. */
+static struct geo_outline *
+first_meeting(struct arena *a, struct geo_outline *o, struct geo_outline *other)
 {
-	return nearest(x, y, INFINITY, -1);
+	for (uint32_t i = 0; o->n_parts > 1 && i < o->n_parts; i++) {
+		struct geo_outline *part = ex_geo_outline(a, o->parts[i]);
+
+		if (ex_geo_come_within(part, other, 0))
+			return part;
+	}
+	return o;
+}
+
+struct geo_link
+ex_geo_nearest(struct arena *a, struct geo_outline *x, struct geo_outline *y)
+{
+	struct geo_link link = nearest(x, y, INFINITY, -1);
+
+	if (link.distance != 0 || x->n_parts + y->n_parts == 2)
+		return link;
+	x = first_meeting(a, x, y);
+	return nearest(x, first_meeting(a, y, x), INFINITY, -1);
 }
 
 double

@@ -37,7 +37,8 @@ struct geo_outline *ex_geo_outline(struct arena *a, const struct geo *g);
 
 /* The nearest points in the plane. Among equal pairs, the first in the order of
  * the parts and segments wins. */
-struct geo_link ex_geo_nearest(struct geo_outline *x, struct geo_outline *y);
+struct geo_link ex_geo_nearest(
+    struct arena *a, struct geo_outline *x, struct geo_outline *y);
 struct geo_link ex_geo_farthest(struct geo_outline *x, struct geo_outline *y);
 /* These two are faster than ex_geo_nearest, since they stop early. */
 double ex_geo_least_distance(struct geo_outline *x, struct geo_outline *y);

@@ -354,13 +354,17 @@ ex_geo_remove_repeated(struct arena *a, struct geo *g, double tolerance)
 BODY(remove_repeated_points)
 {
 	struct geo *g;
+	uint64_t before;
 
 	UNUSED(n);
 	TRY(ex_geo_decode_linear(
 	    ctx->arena, args[0], "ST_RemoveRepeatedPoints", &g));
-	if (!ex_geo_is_empty(g))
-		ex_geo_remove_repeated(ctx->arena, g, args[1].u.d);
-	return ex_geo_encode(ctx->arena, g, out);
+	before = ex_geo_count_points(g);
+	ex_geo_remove_repeated(ctx->arena, g, args[1].u.d);
+	*out = args[0];
+	return ex_geo_count_points(g) < before
+		   ? ex_geo_encode(ctx->arena, g, out)
+		   : NULL;
 }
 
 /* ---- segmentation ---- */

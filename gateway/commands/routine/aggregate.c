@@ -1,5 +1,6 @@
 /* CREATE AGGREGATE. */
 #include "sql/routine/aggregate.h"
+#include "expr/level.h"
 #include "sql/bind/extension.h"
 
 #include "cluster/options.h"
@@ -8,6 +9,9 @@
 #include "gateway/commands/create.h"
 #include "gateway/commands/routine/routine.h"
 #include "sql/bind/user_type.h"
+
+/* Gateways of feature level 11 cannot call an aggregate with more. */
+#define FORMER_ARGS_MAX 3
 
 struct definition {
 	struct gw_portal *p;
@@ -166,6 +170,9 @@ read_arguments(struct definition *d)
 		return ERR(d->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "aggregates with more than %d arguments are not supported",
 		    EX_AGG_ARGS_MAX);
+	if (sig.n_args > FORMER_ARGS_MAX)
+		TRY(ex_need_level(d->arena, CL_FEATURE_POSTGIS,
+		    "an aggregate with more than three arguments"));
 	TRY(gw_routine_read_args(d->p, &sig, &d->f));
 	for (uint32_t i = 0; i < d->f.n_args; i++)
 		if (d->f.args[i].mode == CL_ARG_VARIADIC &&

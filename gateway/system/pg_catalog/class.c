@@ -2,7 +2,9 @@
 
 #include "cluster/catalog_link.h"
 #include "cluster/options.h"
+#include "expr/record/composite.h"
 #include "sql/bind/check.h"
+#include "sql/bind/extension.h"
 #include "sql/bind/large_object.h"
 
 /* ---- from objects ---- */
@@ -94,6 +96,24 @@ system_class(const struct gw_system *s, struct gw_pg_class *out)
 	return s->schema != 0;
 }
 
+/* The relation of an installed extension's composite type. */
+static bool
+member_class(const struct sql_env *env, uint32_t type, struct gw_pg_class *out)
+{
+	const struct ex_composite *t = ex_composite(type);
+
+	if (!t)
+		return false;
+	*out = (struct gw_pg_class){.oid = type + EX_COMPOSITE_RELATION,
+	    .schema = sql_base_type_schema(env, type),
+	    .owner = CL_ROLE_POSTGRES,
+	    .name = str_c(t->type.name),
+	    .kind = 'c',
+	    .columns = t->fields,
+	    .n_columns = t->n_fields};
+	return out->schema != 0;
+}
+
 /* PostgreSQL makes no index for a foreign key, and no second one for a primary
  * key, so tools expect none. */
 static bool
@@ -122,7 +142,9 @@ gw_class_by_oid(
 		return system_class(s, out);
 	if (!o)
 		o = cl_relation_by_oid(env->catalog, table ? table : oid);
-	if (!o || !class_of(env, o, &c))
+	if (!o)
+		return member_class(env, oid - EX_COMPOSITE_RELATION, out);
+	if (!class_of(env, o, &c))
 		return false;
 	if (table)
 		return key_index_of(&c, out);
@@ -206,6 +228,11 @@ gw_each_class(struct gw_fill *f, const char *key, gw_class_visit *visit)
 	for (size_t i = 0; (s = gw_system_at(i)); i++)
 		if ((s = gw_system_as(s, f->env->postgres)) &&
 		    system_class(s, &c) && gw_wants_schema(f, c.schema) &&
+		    (!named || str_eq(name, c.name)))
+			TRY(visit(f, &c));
+	for (uint32_t i = 0; i < EX_EXTENSION_TYPES_MAX; i++)
+		if (member_class(f->env, EX_EXTENSION_TYPE(i), &c) &&
+		    gw_wants_schema(f, c.schema) &&
 		    (!named || str_eq(name, c.name)))
 			TRY(visit(f, &c));
 	return NULL;

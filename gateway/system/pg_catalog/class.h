@@ -37,8 +37,8 @@ struct gw_pg_class {
 	uint32_t oid, schema, owner;
 	struct str name;
 	char kind; /* relkind: r, v, S, i or c */
-	/* One of these is set. The object of the index of a table's own key is
-	 * the table. */
+	/* One of these is set, except for a built-in extension's type. The
+	 * object of the index of a table's own key is the table. */
 	const struct cl_object *object;
 	const struct gw_system *system;
 	const struct cl_table *table; /* a table, or the table of an index */

@@ -1,5 +1,6 @@
 /* pg_class, and what has one row for a relation of one kind: pg_index and
  * pg_sequence. */
+#include "expr/record/composite.h"
 #include "gateway/schema/table_options.h"
 #include "gateway/session/context.h"
 #include "gateway/system/acl.h"
@@ -55,6 +56,8 @@ row_type_of(const struct gw_pg_class *c)
 {
 	if (c->system)
 		return c->system->row_type;
+	if (!c->object)
+		return c->oid - EX_COMPOSITE_RELATION;
 	return c->kind == 'i' || c->kind == 'S' ? 0 : sql_type_oid(c->object);
 }
 

@@ -1,6 +1,7 @@
 /* pg_type, pg_enum and pg_range. */
 #include "base/utf8.h"
 #include "expr/geometry/shape.h"
+#include "expr/record/composite.h"
 #include "gateway/system/acl.h"
 #include "gateway/system/pg_catalog/class.h"
 #include "gateway/system/pg_catalog/typmod_io.h"
@@ -135,11 +136,13 @@ emit_builtin(struct gw_fill *f, const struct ex_type *t)
 	    .owner = CL_ROLE_POSTGRES,
 	    .name = str_c(t->name),
 	    .kind = t->category == 'P' || t->category == 'X' ? 'p'
+		    : t->category == 'C'                     ? 'c'
 		    : t->tag == CL_TAG_RANGE                 ? 'r'
 		    : t->tag == CL_TAG_MULTIRANGE            ? 'm'
 							     : 'b',
 	    .category = t->category,
 	    .like = t->oid,
+	    .relation = t->category == 'C' ? t->oid + EX_COMPOSITE_RELATION : 0,
 	    .element = t->oid == EX_NAME    ? EX_CHAR
 		       : t->oid == EX_POINT ? EX_FLOAT8
 		       : t->oid == EX_BOX   ? EX_POINT

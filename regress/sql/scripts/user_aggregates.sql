@@ -55,3 +55,10 @@ DROP FUNCTION mean_end;
 DROP FUNCTION mean_end CASCADE;
 DROP AGGREGATE tally(*);
 SELECT tally(*) FROM v;
+
+-- Five arguments, also as a window function with a filter.
+CREATE FUNCTION five_step(int, int, int, int, int, int) RETURNS int LANGUAGE sql
+    RETURN $1 + $2 * $3 + $4 * $5 - $6;
+CREATE AGGREGATE five(int, int, int, int, int) (sfunc = five_step, stype = int, initcond = 0);
+SELECT five(i, 2, i, i, 1), five(DISTINCT i % 2, 1, 2, 3, 4) FROM generate_series(1, 4) i;
+SELECT five(i, 2, i, i, 1) FILTER (WHERE i <> 2) OVER (ORDER BY i ROWS 1 PRECEDING) FROM generate_series(1, 4) i;

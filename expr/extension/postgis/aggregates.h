@@ -1,0 +1,14 @@
+/* The aggregates and window functions of postgis. */
+#ifndef EXPR_EXTENSION_POSTGIS_AGGREGATES_H
+#define EXPR_EXTENSION_POSTGIS_AGGREGATES_H
+
+#include "expr/agg/partitionwise.h"
+
+/* The descriptor needs the length of the table as a constant. */
+#define GEO_AGGREGATES 5
+extern const struct ex_agg ex_geo_aggregates[];
+
+/* ST_ClusterDBSCAN (dbscan.c). */
+extern const struct ex_partitionwise ex_geo_dbscan;
+
+#endif

@@ -1,0 +1,184 @@
+/* The window function ST_ClusterDBSCAN. A row is a core row if at least
+ * `minpoints` rows, itself included, lie within `eps`. Core rows within that
+ * distance of each other form a cluster, and any other row joins the cluster of
+ * the first core row near it. Clusters are numbered from 0 in row order. */
+#include "expr/agg/agg_int.h"
+#include "expr/array/array.h"
+#include "expr/extension/postgis/aggregates.h"
+#include "expr/extension/postgis/outline.h"
+#include "expr/extension/postgis/planar.h"
+
+#define NONE UINT32_MAX
+
+struct input {
+	struct val *values;
+	uint32_t n, room;
+	double eps; /* these two are those of the first row */
+	int64_t minpoints;
+};
+
+struct row {
+	struct geo_bvh leaf;
+	bool has_box, is_point, is_core;
+	struct geo_outline *outline; /* built at its first use */
+	uint32_t parent;             /* in the union-find forest, or NONE */
+	uint32_t number;             /* of the cluster whose root this is */
+};
+
+struct clustering {
+	struct geo_bvh_search pairs;
+	struct arena *arena;
+	const struct input *in;
+	struct row *rows;
+	int64_t missing; /* neighbours that the current row still needs */
+};
+
+AGG_ADD(add)
+{
+	struct input *in = state;
+	struct err *e;
+
+	if (in->n == 0) {
+		if (args[1].null || args[1].u.d < 0 || args[2].null ||
+		    args[2].u.i < 0)
+			return GEO_INVALID(c->ex.arena,
+			    "eps and minpoints must not be negative or null");
+		in->eps = args[1].u.d;
+		in->minpoints = args[2].u.i;
+	}
+	if (!args[0].null && ex_geo_head(args[0]).kind >= GEO_COLLECTION)
+		TRY(ex_geo_need_linear(c->ex.arena,
+		    ex_geo_decode(c->ex.arena, args[0]), "ST_ClusterDBSCAN"));
+	in->values = arena_more(
+	    c->keep, in->values, in->n, &in->room, sizeof *in->values);
+	in->values[in->n++] = val_copy(c->keep, args[0]);
+	e = arena_check(c->keep);
+	return e ? err_copy(c->ex.arena, e) : NULL;
+}
+
+static struct geo_outline *
+outline_at(struct clustering *c, uint32_t i)
+{
+	if (!c->rows[i].outline)
+		c->rows[i].outline = ex_geo_outline(
+		    c->arena, ex_geo_decode(c->arena, c->in->values[i]));
+	return c->rows[i].outline;
+}
+
+static bool
+are_near(struct clustering *c, uint32_t i, uint32_t j)
+{
+	const struct geo_box *p = &c->rows[i].leaf.box,
+			     *q = &c->rows[j].leaf.box;
+
+	if (c->rows[i].is_point && c->rows[j].is_point)
+		return ex_geo_gap((struct geo_point){p->xmin, p->ymin, 0, 0},
+			   (struct geo_point){q->xmin, q->ymin, 0, 0}) <=
+		       c->in->eps;
+	return ex_geo_come_within(
+	    outline_at(c, i), outline_at(c, j), c->in->eps);
+}
+
+static void
+count_neighbour(struct geo_bvh_search *pairs, uint32_t i, uint32_t j)
+{
+	struct clustering *c = (struct clustering *)(void *)pairs;
+
+	c->missing -= i != j && are_near(c, i, j);
+	pairs->done = c->missing == 0;
+}
+
+static uint32_t
+root_of(struct row *rows, uint32_t i)
+{
+	while (rows[i].parent != i)
+		i = rows[i].parent = rows[rows[i].parent].parent;
+	return i;
+}
+
+/* Row i is a core row. Only core rows are roots. */
+static void
+join_neighbour(struct geo_bvh_search *pairs, uint32_t i, uint32_t j)
+{
+	struct clustering *c = (struct clustering *)(void *)pairs;
+	struct row *rows = c->rows;
+
+	if (!rows[j].is_core) {
+		if (rows[j].parent == NONE && are_near(c, i, j))
+			rows[j].parent = i;
+	} else if (j > i && root_of(rows, i) != root_of(rows, j) &&
+		   are_near(c, i, j)) {
+		rows[root_of(rows, j)].parent = root_of(rows, i);
+	}
+}
+
+/* Returns NULL if no row has a box. */
+static const struct geo_bvh *
+read_rows(struct clustering *c)
+{
+	struct geo_bvh *leaves = NEW_N(c->arena, struct geo_bvh, c->in->n);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < c->in->n; i++, guard_poll()) {
+		struct val v = c->in->values[i];
+		struct geo_head h = v.null ? (struct geo_head){.has_box = false}
+					   : ex_geo_head(v);
+
+		c->rows[i] = (struct row){{h.box, .item = i}, h.has_box,
+		    h.kind == GEO_POINT, .parent = NONE, .number = NONE};
+		if (h.has_box)
+			leaves[n++] = c->rows[i].leaf;
+	}
+	return n ? ex_geo_bvh_build(c->arena, leaves, n) : NULL;
+}
+
+static void
+find_clusters(struct clustering *c)
+{
+	const struct geo_bvh *tree = read_rows(c);
+
+	c->pairs.visit = count_neighbour;
+	for (uint32_t i = 0; i < c->in->n; i++, guard_poll()) {
+		c->missing = c->in->minpoints - 1;
+		c->pairs.done = c->missing <= 0;
+		if (c->rows[i].has_box)
+			ex_geo_bvh_search(&c->pairs, &c->rows[i].leaf, tree);
+		c->rows[i].is_core = c->missing <= 0;
+		c->rows[i].parent = c->rows[i].is_core ? i : NONE;
+	}
+	c->pairs.visit = join_neighbour;
+	c->pairs.done = false;
+	for (uint32_t i = 0; i < c->in->n; i++, guard_poll())
+		if (c->rows[i].is_core && c->rows[i].has_box)
+			ex_geo_bvh_search(&c->pairs, &c->rows[i].leaf, tree);
+}
+
+/* As in PostGIS, a NULL that is a cluster of its own uses up a number. */
+AGG_FINISH(finish)
+{
+	struct arena *a = c->ex.arena;
+	const struct input *in = state;
+	struct clustering all = {
+	    {.bound = in->eps}, a, in, NEW_N(a, struct row, in->n), 0};
+	struct ex_array_builder numbers;
+	uint32_t n_clusters = 0;
+
+	find_clusters(&all);
+	ex_array_begin(&numbers, a, EX_INT4);
+	for (uint32_t i = 0; i < in->n; i++, guard_poll()) {
+		struct row *root = all.rows[i].parent == NONE
+				       ? NULL
+				       : &all.rows[root_of(all.rows, i)];
+
+		if (root && root->number == NONE)
+			root->number = n_clusters++;
+		TRY(ex_array_add(&numbers, root && !in->values[i].null
+					       ? val_int(EX_INT4, root->number)
+					       : val_null(EX_INT4)));
+	}
+	return ex_array_finish(&numbers, a, NULL, out);
+}
+
+const struct ex_partitionwise ex_geo_dbscan = {
+    {sizeof(struct input), .add = add, .finish = finish},
+    {"", "eps", "minpoints"}};

@@ -6,6 +6,7 @@
 #include "expr/numeric/numeric.h"
 #include "expr/scalar/system_types.h"
 #include "expr/type_impl.h"
+#include "expr/typmod_word.h"
 
 #define LENGTH_MAX 10485760 /* of varchar(n) and char(n) */
 #define VARHDRSZ   4        /* PostgreSQL's typmods count it in */
@@ -141,6 +142,12 @@ ex_typmod_in(struct arena *a, const struct ex_type *t, const int32_t *args,
 		return NULL;
 	if (ex_type_elem(t->oid))
 		t = ex_type(t->elem);
+	for (size_t i = 0; i < n; i++)
+		if (ex_typmod_is_word(args[i]) && t->apply_typmod &&
+		    t->oid != EX_GEOMETRY && t->oid != EX_GEOGRAPHY)
+			return ERR(a, ERRCODE_INVALID_TEXT_REPRESENTATION,
+			    "the modifiers of type %s must be integers",
+			    t->sql_name);
 	if (t->typmod_in)
 		return t->typmod_in(a, args, n, out);
 	switch (t->oid) {

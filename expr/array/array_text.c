@@ -3,8 +3,18 @@
 
 #include "base/guard.h"
 #include "expr/array/array_int.h"
+#include "expr/array/delimiter.h"
+#include "expr/extension/extension.h"
 #include "expr/geometry/shape.h"
 #include "expr/routines.h"
+
+char
+ex_array_delimiter(uint32_t element_type)
+{
+	if (element_type == EX_GEOMETRY || element_type == EX_GEOGRAPHY)
+		return ':';
+	return element_type == EX_BOX ? ';' : ',';
+}
 
 /* ---- input ---- */
 

@@ -44,13 +44,6 @@ ex_is_shape(uint32_t type)
 	       type == EX_CIRCLE;
 }
 
-/* Returns the character between the elements in the text of an array. */
-static inline char
-ex_array_delimiter(uint32_t element_type)
-{
-	return element_type == EX_BOX ? ';' : ',';
-}
-
 static inline bool
 ex_is_near(double x, double y)
 {

@@ -121,7 +121,8 @@ put_modified(struct buf *b, uint32_t oid, int32_t typmod)
 	}
 	full = typmod < 0 ? bare : ex_type_format(b->arena, oid, typmod);
 	buf_str(b, str_c(full));
-	if (typmod >= 0 && oid != EX_INTERVAL && strcmp(full, bare) == 0)
+	if (typmod >= 0 && oid != EX_INTERVAL && strcmp(full, bare) == 0 &&
+	    !(ex_type(oid) && ex_type(oid)->typmod_out))
 		buf_printf(b, "(%d)", typmod);
 }
 

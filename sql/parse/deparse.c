@@ -7,6 +7,7 @@
 
 #include "base/buf.h"
 
+#include "expr/typmod_word.h"
 #include "sql/ast/json.h"
 #include "sql/ast/xml.h"
 #include "sql/parse/parse.h"
@@ -123,8 +124,10 @@ static const struct {
 static void
 put_mods(struct buf *b, const int32_t *mods, uint32_t n)
 {
-	for (uint32_t i = 0; i < n; i++)
-		buf_printf(b, "%s%d", i ? ", " : "(", mods[i]);
+	for (uint32_t i = 0; i < n; i++) {
+		buf_str(b, i ? STR(", ") : STR("("));
+		ex_typmod_word_out(b, mods[i]);
+	}
 	if (n)
 		buf_u8(b, ')');
 }

@@ -19,6 +19,7 @@
 #include "base/guard.h"
 #include "base/stack.h"
 #include "expr/json/json_lex.h"
+#include "expr/typmod_word.h"
 #include "sql/ast/ast_define.h"
 #include "sql/ast/ast_partition.h"
 #include "sql/ast/ast_policy.h"

@@ -216,6 +216,24 @@ role_name(struct conv *c, const RoleSpec *r)
 
 /* ---- types ---- */
 
+static bool
+type_mod(const Node *m, int32_t *out)
+{
+	const A_Const *k = (const A_Const *)m;
+	const ColumnRef *word = (const ColumnRef *)m;
+
+	if (IsA(m, ColumnRef))
+		return list_length(word->fields) == 1 &&
+		       IsA(linitial(word->fields), String) &&
+		       ex_typmod_word_in(strVal(linitial(word->fields)), out);
+	if (!IsA(m, A_Const) || k->isnull)
+		return false;
+	if (nodeTag(&k->val) == T_String)
+		return ex_typmod_word_in(k->val.sval.sval, out);
+	*out = k->val.ival.ival;
+	return nodeTag(&k->val) == T_Integer && !ex_typmod_is_word(*out);
+}
+
 static void
 type_mods(struct conv *c, const TypeName *t, struct sql_typename *out)
 {
@@ -225,16 +243,13 @@ type_mods(struct conv *c, const TypeName *t, struct sql_typename *out)
 
 	foreach(lc, t->typmods)
 	{
-		const Node *m = lfirst(lc);
-		const A_Const *k = (const A_Const *)m;
-
-		if (!IsA(m, A_Const) || k->isnull ||
-		    nodeTag(&k->val) != T_Integer) {
+		if (!type_mod(lfirst(lc), &mods[out->n_mods])) {
 			fail(c, t->location, BAD_VALUE,
-			    "type modifiers must be integer constants");
+			    "type modifiers must be integer constants or "
+			    "geometry types");
 			return;
 		}
-		mods[out->n_mods++] = k->val.ival.ival;
+		out->n_mods++;
 	}
 	out->mods = mods;
 }

@@ -2,6 +2,7 @@
 #include <math.h>
 
 #include "base/float_bits.h"
+#include "expr/extension/postgis/float_box.h"
 #include "expr/extension/postgis/order.h"
 #include "expr/extension/postgis/postgis.h"
 #include "expr/type_impl.h"
@@ -30,24 +31,26 @@ hilbert(uint32_t x, uint32_t y)
 }
 
 /* The curve runs over the bits of floats, so it jumps where a sign or exponent
- * changes. This offset gives all coordinates of a common system the same. */
-static float
-offset_of(int32_t srid)
-{
-	return srid == 4326                   ? 0x1p9f
-	       : srid == 3857 || srid == 3395 ? 0x1p26f
-					      : 0;
-}
-
+ * changes. A `range` above 0 first maps all coordinates to between 1 and 2. */
 static uint32_t
-cell_of(double low, double high, int32_t srid)
+cell_of(double low, double high, double range)
 {
-	float centre = (float)(low / 2 + high / 2);
+	struct geo_span span = ex_geo_float_span(low, high);
+	float centre = (float)((span.min + span.max) / 2);
 
-	if (offset_of(srid) != 0)
-		centre += offset_of(srid);
+	if (range > 0)
+		centre = (float)(1.5 + (double)centre / range);
 	/* Hosts differ in the sign of a NaN that they compute. */
 	return isnan(centre) ? INT32_MAX : float_bits(centre);
+}
+
+static uint64_t
+position_of(struct geo_box box, int32_t srid)
+{
+	double range = srid == 3857 || srid == 3395 ? 0x1p26 : 0;
+
+	return hilbert(cell_of(box.xmin, box.xmax, srid == 4326 ? 512 : range),
+	    cell_of(box.ymin, box.ymax, srid == 4326 ? 256 : range));
 }
 
 /* The box of a geography depends on the host, so its first vertex places it. */
@@ -76,10 +79,7 @@ key_prefix(struct val v, const struct geo_head *h, uint8_t room[PREFIX_MAX])
 
 	*p++ = !h->is_empty;
 	if (!h->is_empty) {
-		struct geo_box box = place_of(v, h);
-		uint64_t position =
-		    hilbert(cell_of(box.xmin, box.xmax, h->srid),
-			cell_of(box.ymin, box.ymax, h->srid));
+		uint64_t position = position_of(place_of(v, h), h->srid);
 
 		for (int shift = 56; shift >= 0; shift -= 8)
 			*p++ = (uint8_t)(position >> shift);

@@ -111,7 +111,7 @@ ex_geo_take_srid(struct str *s, int32_t *srid)
 	rest = str_skip(rest, len);
 	if (!take_char(&rest, ';'))
 		return false;
-	*srid = ex_geo_clamp_srid(n);
+	*srid = ex_geo_clamp_srid((int32_t)n);
 	*s = rest;
 	return true;
 }

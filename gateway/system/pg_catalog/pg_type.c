@@ -1,5 +1,6 @@
 /* pg_type, pg_enum and pg_range. */
 #include "base/utf8.h"
+#include "expr/array/delimiter.h"
 #include "expr/geometry/shape.h"
 #include "expr/record/composite.h"
 #include "gateway/system/acl.h"

@@ -1,6 +1,8 @@
 #include "gateway/system/pg_catalog/typmod_io.h"
 
 #include "expr/array/array.h"
+#include "expr/extension/extension.h"
+#include "expr/extension/postgis/typmod.h"
 #include "expr/func_define.h"
 #include "expr/scalar/system_types.h"
 
@@ -20,7 +22,10 @@
 #define ENTRY(type, name, in, out) {type, in, out},
 static const struct {
 	uint32_t type, in, out;
-} entries[] = {TYPES(ENTRY)};
+} entries[] = {
+    {EX_GEOMETRY, GEO_FN_GEOMETRY_TYPMOD_IN, GEO_FN_GEOMETRY_TYPMOD_OUT},
+    {EX_GEOGRAPHY, GEO_FN_GEOGRAPHY_TYPMOD_IN, GEO_FN_GEOGRAPHY_TYPMOD_OUT},
+    TYPES(ENTRY)};
 
 void
 gw_set_typmod_functions(struct gw_fill *f, uint32_t type)

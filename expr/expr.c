@@ -4,6 +4,7 @@
 #include "cluster/msg.h"
 #include "expr/cast_user.h"
 #include "expr/expr_int.h"
+#include "expr/extension/postgis/reference_system.h"
 #include "expr/property.h"
 #include "expr/pushdown/encodable.h"
 #include "expr/scalar/system_types.h"
@@ -407,7 +408,7 @@ static bool
 needs_session_ev(const struct expr *e, void *arg)
 {
 	(void)arg;
-	return ex_call_has_former_rules(e) ||
+	return ex_call_has_former_rules(e) || ex_geo_call_reads_systems(e) ||
 	       (e->node == EX_CALL && e->type == EX_NUMERIC && e->n_args &&
 		   e->args[0]->type == EX_PG_LSN);
 }

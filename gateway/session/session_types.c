@@ -9,6 +9,7 @@
 #include "gateway/session/nested.h"
 #include "gateway/session/recent_values.h"
 #include "gateway/session/session_int.h"
+#include "gateway/session/spatial_systems.h"
 #include "gateway/session/tid_handles.h"
 #include "gateway/session/txn/txn_definitions.h"
 #include "sql/bind/check.h"
@@ -26,6 +27,7 @@ struct gw_types {
 	struct gw_session *session;
 	struct sql_domains *domains;
 	struct gw_recent_values *recent;
+	struct gw_spatial_systems *systems; /* NULL until one is read */
 	uint32_t lost; /* the enum of a value that had no label; 0: none */
 	bool in_json_cast;
 };
@@ -217,6 +219,21 @@ outline_ev(void *arg, struct str bytes)
 	return o ? o : gw_recent_outline(t->recent, bytes);
 }
 
+/* Other fibers of the thread have no hook, or one that is not a session's. */
+static struct err *
+read_system_ev(struct arena *a, int32_t srid, struct geo_system *out)
+{
+	const struct ex_user_types *hook = ex_user_types();
+	struct gw_types *t;
+
+	if (!hook || hook->outline != outline_ev)
+		return ex_geo_no_session(a, srid);
+	t = hook->arg;
+	if (!t->systems)
+		t->systems = gw_spatial_systems_new(t->session);
+	return gw_spatial_system(t->systems, a, srid, out);
+}
+
 void
 gw_types_end_query(struct gw_types *t)
 {
@@ -248,6 +265,7 @@ gw_types_new(struct gw_session *s)
 	t->domains = sql_domains_new(s->arena);
 	t->recent = gw_recent_values_new(s->arena);
 	ex_user_types_use(&t->hook);
+	ex_geo_use_system_reader(read_system_ev);
 	return t;
 }
 

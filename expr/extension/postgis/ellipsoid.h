@@ -34,9 +34,22 @@ ex_geo_greatest_radius(struct geo_ellipsoid e)
 	return e.major / (1 - e.flattening);
 }
 
-/* Finds the ellipsoid of a system that every process knows. */
+/* The systems in the database of the PROJ that the build used, in the order of
+ * their SRIDs (make_ellipsoids.c). The radius is 0 for those that are not
+ * longitude and latitude. */
+struct geo_system_range {
+	int32_t first, last;
+	struct geo_ellipsoid ellipsoid;
+};
+extern const struct geo_system_range ex_geo_system_ranges[];
+extern const size_t ex_geo_n_system_ranges;
+
+/* Finds the ellipsoid of one of those systems. The SRID 0 stands for WGS 84. */
 bool ex_geo_known_ellipsoid(int32_t srid, struct geo_ellipsoid *out);
-/* The ellipsoid of any system of longitude and latitude. */
+/* Fails with 22023 unless the system is one of longitude and latitude. For a
+ * system that a user has defined, it can wait (reference_system.h). */
+struct err *ex_geo_need_geographic(struct arena *a, int32_t srid) MUST_USE;
+/* As ex_geo_known_ellipsoid. Fails with 0A000 for a user's system. */
 struct err *ex_geo_ellipsoid(
     struct arena *a, int32_t srid, struct geo_ellipsoid *out) MUST_USE;
 

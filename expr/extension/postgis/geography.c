@@ -1,8 +1,6 @@
 /* Values of the type geography, and their boxes. */
 #include "expr/extension/postgis/geography.h"
-#include "expr/extension/postgis/ellipsoid.h"
-#include "expr/extension/postgis/postgis.h"
-#include "expr/extension/postgis/sphere.h"
+#include "expr/extension/postgis/geodetic.h"
 
 /* A coordinate that exceeds its range by no more degrees is a rounding error.
  */
@@ -81,7 +79,7 @@ static void
 include_bulge(struct extent *e, struct geo_vector p, struct geo_vector q)
 {
 	struct geo_vector normal = ex_geo_edge_normal(p, q);
-	double from = ex_geo_cross(normal, p).z, to = ex_geo_cross(normal, q).z;
+	double from = ex_geo_outer(normal, p).z, to = ex_geo_outer(normal, q).z;
 	double top;
 
 	if (ex_geo_norm(ex_geo_add_scaled(p, 1, q)) < NEARLY_ANTIPODAL)
@@ -186,6 +184,7 @@ ex_geo_make_geography(struct arena *a, struct geo *g, struct val *out)
 	TRY(check_kinds(a, g));
 	if (g->srid == 0)
 		g->srid = GEO_SRID_WGS84;
+	TRY(ex_geo_need_geographic(a, g->srid));
 	ex_geo_each_leaf(g, bring_into_range, NULL);
 	if (g->kind == GEO_POINT || ex_geo_is_empty(g))
 		return ex_geo_encode_boxed(a, EX_GEOGRAPHY, g, NULL, out);
@@ -205,28 +204,38 @@ ex_geo_widen_box(const struct geo_box *box, int32_t srid, double metres)
 	return widen_by_angle(*box, metres / ex_geo_least_radius(e) + MARGIN);
 }
 
-struct err *
-ex_geo_sphere_distance(
-    struct arena *a, struct val x, struct val y, double *metres)
+BODY(from_geometry)
 {
-	struct geo_head p = ex_geo_head(x), q = ex_geo_head(y);
-	struct geo_nearest near = {1,
-	    {{p.box.xmin, p.box.ymin, 0, 0}, {q.box.xmin, q.box.ymin, 0, 0}}};
-	struct geo_ellipsoid e;
+	UNUSED(n);
+	return ex_geo_make_geography(
+	    ctx->arena, ex_geo_decode(ctx->arena, args[0]), out);
+}
 
-	TRY(ex_geo_need_same_srid(a, p.srid, q.srid));
-	TRY(ex_geo_ellipsoid(a, p.srid, &e));
-	*metres = -1;
-	if (p.is_empty || q.is_empty)
-		return NULL;
-	if (p.kind != GEO_POINT || q.kind != GEO_POINT)
-		near =
-		    ex_geo_globe_nearest(ex_geo_globe(a, ex_geo_decode(a, x)),
-			ex_geo_globe(a, ex_geo_decode(a, y)), 0);
-	*metres = near.chord == 0
-		      ? 0
-		      : ex_geo_mean_sphere(e).major *
-			    ex_geo_angle(ex_geo_vector_of(near.places[0]),
-				ex_geo_vector_of(near.places[1]));
+BODY(srid)
+{
+	UNUSED(ctx), UNUSED(n);
+	ex_set_int(out, ex_geo_head(args[0]).srid);
 	return NULL;
 }
+
+BODY(set_srid)
+{
+	UNUSED(n);
+	*out = ex_geo_with_srid(
+	    ctx->arena, args[0], ex_geo_clamp_srid(args[1].u.i));
+	return NULL;
+}
+
+static const struct ex_func funcs[] = {
+    FN_IS(EX_BY_HOST, 2203100, "postgis.geography", from_geometry, EX_GEOGRAPHY,
+	EX_GEOMETRY),
+    {GEO_FN(EX_SAFE, 2203101, "st_srid", srid, EX_INT4, EX_GEOGRAPHY),
+	FN_NAMES("geog")},
+    {GEO_FN(EX_SAFE, 2203102, "st_setsrid", set_srid, EX_GEOGRAPHY,
+	 EX_GEOGRAPHY, EX_INT4),
+	FN_NAMES("geog", "srid")},
+};
+
+static const struct ex_cast casts[] = {
+    {EX_GEOMETRY, EX_GEOGRAPHY, EX_IMPLICIT, 2203100}};
+GEO_AREA(geography, EX_WITH(casts));

@@ -64,20 +64,20 @@ double
 ex_geo_angle(struct geo_vector p, struct geo_vector q)
 {
 	return atan2(
-	    ex_geo_norm(ex_geo_cross(p, ex_geo_minus(q, p))), ex_geo_dot(p, q));
+	    ex_geo_norm(ex_geo_outer(p, ex_geo_minus(q, p))), ex_geo_dot(p, q));
 }
 
 struct geo_vector
 ex_geo_edge_normal(struct geo_vector p, struct geo_vector q)
 {
-	return ex_geo_unit(ex_geo_cross(
+	return ex_geo_unit(ex_geo_outer(
 	    p, ex_geo_add_scaled(q, ex_geo_dot(p, q) < 0 ? 1 : -1, p)));
 }
 
 struct geo_vector
 ex_geo_toward(struct geo_vector p, struct geo_vector q, double angle)
 {
-	struct geo_vector ahead = ex_geo_cross(ex_geo_edge_normal(p, q), p);
+	struct geo_vector ahead = ex_geo_outer(ex_geo_edge_normal(p, q), p);
 
 	return ex_geo_add_scaled(
 	    ex_geo_add_scaled((struct geo_vector){0, 0, 0}, cos(angle), p),
@@ -90,8 +90,8 @@ static bool
 is_beside(struct geo_vector p, struct geo_vector q, struct geo_vector normal,
     struct geo_vector to)
 {
-	return ex_geo_dot(ex_geo_cross(normal, p), ex_geo_minus(to, p)) > 0 &&
-	       ex_geo_dot(ex_geo_cross(normal, q), ex_geo_minus(to, q)) < 0;
+	return ex_geo_dot(ex_geo_outer(normal, p), ex_geo_minus(to, p)) > 0 &&
+	       ex_geo_dot(ex_geo_outer(normal, q), ex_geo_minus(to, q)) < 0;
 }
 
 struct geo_vector
@@ -112,7 +112,7 @@ ex_geo_excess(struct geo_vector p, struct geo_vector q, struct geo_vector r)
 {
 	return 2 *
 	       atan2(ex_geo_dot(p,
-			 ex_geo_cross(ex_geo_minus(q, p), ex_geo_minus(r, p))),
+			 ex_geo_outer(ex_geo_minus(q, p), ex_geo_minus(r, p))),
 		   1 + ex_geo_dot(p, q) + ex_geo_dot(q, r) + ex_geo_dot(r, p));
 }
 
@@ -244,7 +244,7 @@ fan_area(const struct node *n, struct geo_vector place)
 		return fan_area(n->left, place) + fan_area(n->right, place);
 	p = ex_geo_minus(*n->first, place);
 	q = ex_geo_minus(*n->last, place);
-	return n->loop + 2 * atan2(-ex_geo_dot(place, ex_geo_cross(p, q)),
+	return n->loop + 2 * atan2(-ex_geo_dot(place, ex_geo_outer(p, q)),
 				 ex_geo_dot(p, q));
 }
 
@@ -408,6 +408,18 @@ ex_geo_globe_nearest(
 	    s.chord <= GEO_SPHERE_TOLERANCE ? 0 : s.chord,
 	    {place_on(s.edges[0], s.places[0]),
 		place_on(s.edges[1], s.places[1])}};
+}
+
+bool
+ex_geo_globes_meet(const struct geo_globe *x, const struct geo_globe *y)
+{
+	struct search s = {
+	    .enough = GEO_SPHERE_TOLERANCE, .chord = 2 * GEO_SPHERE_TOLERANCE};
+
+	if (enclosed_vertex(x, y) || enclosed_vertex(y, x))
+		return true;
+	search(&s, x->root, y->root);
+	return s.chord <= GEO_SPHERE_TOLERANCE;
 }
 
 static bool

@@ -22,8 +22,9 @@ ex_geo_dot(struct geo_vector p, struct geo_vector q)
 	return p.x * q.x + p.y * q.y + p.z * q.z;
 }
 
+/* The cross product. */
 static inline struct geo_vector
-ex_geo_cross(struct geo_vector p, struct geo_vector q)
+ex_geo_outer(struct geo_vector p, struct geo_vector q)
 {
 	return (struct geo_vector){p.y * q.z - p.z * q.y, p.z * q.x - p.x * q.z,
 	    p.x * q.y - p.y * q.x};
@@ -91,6 +92,7 @@ struct geo_nearest {
 struct geo_nearest ex_geo_globe_nearest(
     const struct geo_globe *x, const struct geo_globe *y, double enough);
 
+bool ex_geo_globes_meet(const struct geo_globe *x, const struct geo_globe *y);
 /* Whether no place of y lies outside x. */
 bool ex_geo_globe_covers(
     struct arena *a, const struct geo_globe *x, const struct geo_globe *y);

@@ -1,0 +1,22 @@
+/* Coordinate transformations by PROJ, which runs only in the sandbox. */
+#ifndef EXPR_EXTENSION_POSTGIS_PROJECTION_H
+#define EXPR_EXTENSION_POSTGIS_PROJECTION_H
+
+#include "base/str.h"
+#include "expr/extension/postgis/geom.h"
+#include "expr/extension/postgis/reference_system.h"
+
+/* A recipe says which transformation is meant. The child keeps the most recent
+ * transformations by their recipes. */
+struct str ex_geo_recipe_between(struct arena *a, const struct geo_system *from,
+    const struct geo_system *to);
+struct str ex_geo_recipe_of_pipeline(
+    struct arena *a, struct str pipeline, bool forward);
+
+/* Changes the coordinates of g, but not its SRID. The east or longitude axis
+ * comes first. Fails with 22023 for a point outside the domain, and for a text
+ * that is invalid or names a file outside PROJ's own data. */
+struct err *ex_geo_reproject(
+    struct arena *a, struct str recipe, struct geo *g) MUST_USE;
+
+#endif

@@ -1,0 +1,191 @@
+#include "gateway/session/spatial_systems.h"
+
+#include "base/guard.h"
+#include "base/map.h"
+#include "expr/extension/extension.h"
+#include "expr/table.h"
+#include "gateway/kv/source.h"
+#include "gateway/session/session_int.h"
+#include "sql/bind/extension.h"
+
+/* After so many rows, the cache starts again. */
+#define CACHED_MAX 256u
+
+enum { AUTH_NAME, AUTH_SRID, SRTEXT, PROJ4TEXT, COLUMNS };
+
+struct entry {
+	struct geo_system system;
+	bool is_standard;
+	uint64_t statement; /* that has read it */
+};
+
+struct gw_spatial_systems {
+	struct gw_session *session;
+	struct arena *arena;
+	struct map *entries; /* by SRID */
+	size_t added;
+};
+
+struct gw_spatial_systems *
+gw_spatial_systems_new(struct gw_session *s)
+{
+	struct gw_spatial_systems *c = NEW(s->arena, struct gw_spatial_systems);
+
+	c->session = s;
+	c->arena = arena_new(s->arena, "spatial systems");
+	c->entries = map_new(c->arena);
+	return c;
+}
+
+/* The owner of the table can alter it. Returns NULL if it is unusable. */
+static const struct cl_table *
+find_table(const struct sql_env *env, uint32_t columns[COLUMNS])
+{
+	static const char *const names[COLUMNS] = {
+	    "auth_name", "auth_srid", "srtext", "proj4text"};
+	const struct cl_object *o = cl_find_name(env->catalog, CL_TABLE,
+	    sql_member_schema(env, ex_extension_named(STR("postgis"))),
+	    STR("spatial_ref_sys"));
+	const struct cl_table *t = o ? &o->u.table : NULL;
+	const struct cl_column *c = t ? cl_table_column(t, STR("srid")) : NULL;
+
+	if (!c || c->type != EX_INT4 || t->n_pkey != 1 ||
+	    !cl_table_in_key(t, c->id))
+		return NULL;
+	for (int i = 0; i < COLUMNS; i++) {
+		c = cl_table_column(t, str_c(names[i]));
+		if (!c || (i == AUTH_SRID ? c->type != EX_INT4
+					  : !ex_is_plain_text(c->type)))
+			return NULL;
+		columns[i] = c->id;
+	}
+	return t;
+}
+
+static struct entry
+entry_of(struct arena *a, int32_t srid, const struct val *row)
+{
+	struct entry e = {.system.exists = true};
+	struct str authority = row[AUTH_NAME].u.s;
+
+	if (!row[AUTH_NAME].null && !row[AUTH_SRID].null) {
+		e.system.texts[GEO_BY_AUTHORITY] =
+		    str_c(arena_printf(a, "%.*s:%d", (int)authority.len,
+			authority.p, (int)row[AUTH_SRID].u.i));
+		e.is_standard = row[AUTH_SRID].u.i == srid &&
+				(str_eq(authority, STR("EPSG")) ||
+				    str_eq(authority, STR("ESRI")));
+	}
+	if (!row[SRTEXT].null)
+		e.system.texts[GEO_BY_WKT] = row[SRTEXT].u.s;
+	if (!row[PROJ4TEXT].null)
+		e.system.texts[GEO_BY_PROJ_TEXT] = row[PROJ4TEXT].u.s;
+	return e;
+}
+
+/* It reads by key and not by a query, because the caller may be binding a
+ * statement, building an index or rewriting a table. */
+static struct err *
+read_row(struct gw_session *s, const struct sql_env *env, struct arena *a,
+    int32_t srid, struct entry *out)
+{
+	const struct gw_overlay_rules rules = {.applied = GW_AT_COMMIT};
+	uint32_t columns[COLUMNS];
+	struct sql_get_req req = {.table = find_table(env, columns),
+	    .columns = columns,
+	    .n_columns = COLUMNS};
+	struct gw_stmt *own = NEW(a, struct gw_stmt);
+	struct val pk = val_int(EX_INT4, srid);
+	struct sql_source *src;
+	struct sql_row row = {0};
+	struct buf key;
+	bool found;
+
+	if (!req.table)
+		return ERR(a, ERRCODE_UNDEFINED_TABLE,
+		    "the table spatial_ref_sys of postgis is missing or has "
+		    "other columns");
+	if (s->stmt)
+		*own = *s->stmt;
+	else
+		gw_stmt_begin(
+		    own, gw_session_worker(s), &s->ops, env->catalog, 0);
+	gw_stmt_progress(own);
+	own->catalog = env->catalog;
+	own->as_role = 0;
+	own->needs = NULL;
+	own->snapshot = NULL;
+	own->trace = NULL;
+	src = s->overlay
+		  ? gw_overlay_source_new(a, own, s->overlay, &rules, env)
+		  : gw_source_new(a, own);
+	buf_init(&key, a);
+	TRY(ex_table_key(a, req.table, &pk, &key));
+	TRY(src->ops->get(
+	    src, a, &req, (struct str[]){buf_view(&key)}, 1, &row, &found));
+	if (found)
+		*out = entry_of(a, srid, row.vals);
+	return NULL;
+}
+
+static void
+copy_texts(struct arena *a, struct geo_system *s)
+{
+	for (int i = 0; i < GEO_DESCRIPTIONS; i++)
+		s->texts[i] = arena_str(a, s->texts[i]);
+}
+
+static const struct entry *
+remember(struct gw_spatial_systems *c, int32_t srid, struct entry e)
+{
+	struct entry *kept;
+
+	if (++c->added > CACHED_MAX) {
+		arena_reset(c->arena);
+		c->entries = map_new(c->arena);
+		c->added = 1;
+	}
+	e.statement = c->session->statements_run;
+	copy_texts(c->arena, &e.system);
+	kept = arena_dup(c->arena, &e, sizeof e);
+	map_put(c->entries, MAP_KEY(&srid), kept);
+	return kept;
+}
+
+static struct err *
+fetch(struct gw_spatial_systems *c, struct arena *a, int32_t srid,
+    const struct entry **out)
+{
+	struct gw_session *s = c->session;
+	/* A request must not be abandoned halfway. */
+	struct guard_frame *guard = guard_suspend();
+	struct arena *scratch = arena_new(a, "spatial system");
+	struct cl_catalog *pinned = cl_catalog_ref(gw_txn_catalog(s));
+	struct entry read = {0};
+	struct gw_env env;
+	struct err *e;
+
+	gw_session_env(s, pinned, &env.ex, env.path, &env.sql);
+	if ((e = read_row(s, &env.sql, scratch, srid, &read)))
+		e = err_copy(a, e);
+	else
+		*out = read.system.exists ? remember(c, srid, read) : NULL;
+	arena_free(scratch);
+	cl_catalog_unref(pinned);
+	guard_resume(guard);
+	return e;
+}
+
+struct err *
+gw_spatial_system(struct gw_spatial_systems *c, struct arena *a, int32_t srid,
+    struct geo_system *out)
+{
+	const struct entry *e = map_get(c->entries, MAP_KEY(&srid));
+
+	if (!e ||
+	    !(e->is_standard || e->statement == c->session->statements_run))
+		TRY(fetch(c, a, srid, &e));
+	*out = e ? e->system : (struct geo_system){0};
+	copy_texts(a, out);
+	return NULL;
+}

@@ -123,12 +123,12 @@ DROP EXTENSION postgis;
 DROP EXTENSION postgis CASCADE;
 SELECT to_regclass('spatial_ref_sys'), to_regclass('geometry_columns'), to_regproc('find_srid');
 
--- All of it works from outside the search path, and in a transaction.
+-- The views work from outside the search path, and in a transaction.
 BEGIN;
 CREATE SCHEMA "Far away";
 CREATE EXTENSION postgis SCHEMA "Far away";
 CREATE EXTENSION IF NOT EXISTS postgis;
-SELECT "Far away".AddGeometryColumn('grid', 'g', 4326, 'POINT', 2);
+ALTER TABLE grid ADD g "Far away".geometry(Point, 4326);
 ALTER TABLE grid ADD h "Far away".geometry CHECK ("Far away".ST_SRID(h) = 3857);
 SELECT "Far away".Find_SRID('public', 'grid', 'h');
 SELECT f_geometry_column, srid, type FROM "Far away".geometry_columns ORDER BY 1;

@@ -729,7 +729,8 @@ call_in_pool(struct arena *a, sandbox_fn *fn, struct limits limits,
 	guard_undo_push(&undo, discard_child, &c);
 	e = call_polling(&c, a, fn, limits, request, reply);
 	guard_undo_pop(&undo);
-	if (!e && !c.is_bloated && request.len + reply->len <= REUSE_BYTES)
+	if (!e && !c.is_bloated &&
+	    (limits.is_library || request.len + reply->len <= REUSE_BYTES))
 		keep_idle_child(&c);
 	discard_child(&c);
 	return e;

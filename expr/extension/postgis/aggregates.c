@@ -2,6 +2,7 @@
 #include "expr/extension/postgis/aggregates.h"
 #include "expr/agg/agg_int.h"
 #include "expr/extension/postgis/boxes.h"
+#include "expr/extension/postgis/overlay.h"
 #include "expr/extension/postgis/planar.h"
 
 /* ---- extents ---- */
@@ -106,9 +107,10 @@ static const struct ex_agg_ops extent = {sizeof(struct extent), .strict = 1,
 struct gathered {
 	struct val *values;
 	uint32_t n, room;
+	double grid_size; /* of a union; 0 for full precision */
 };
 
-enum { COLLECT, MAKE_LINE };
+enum { COLLECT, MAKE_LINE, UNION, UNION_ON_GRID, POLYGONIZE };
 
 AGG_ADD(gather)
 {
@@ -118,6 +120,9 @@ AGG_ADD(gather)
 	s->values =
 	    arena_more(c->keep, s->values, s->n, &s->room, sizeof *s->values);
 	s->values[s->n++] = val_copy(c->keep, args[0]);
+	if (c->agg->variant == UNION_ON_GRID && !args[1].null &&
+	    args[1].u.d > 0)
+		s->grid_size = args[1].u.d;
 	e = arena_check(c->keep);
 	return e ? err_copy(c->ex.arena, e) : NULL;
 }
@@ -125,9 +130,19 @@ AGG_ADD(gather)
 AGG_FINISH(finish_gathered)
 {
 	const struct gathered *s = state;
+	struct arena *a = c->ex.arena;
 
-	return (c->agg->variant == COLLECT ? ex_geo_collect : ex_geo_make_line)(
-	    c->ex.arena, s->values, s->n, out);
+	switch (c->agg->variant) {
+	case COLLECT:
+		return ex_geo_collect(a, s->values, s->n, out);
+	case MAKE_LINE:
+		return ex_geo_make_line(a, s->values, s->n, out);
+	case POLYGONIZE:
+		return ex_geo_polygonize(a, s->values, s->n, out);
+	default:
+		return ex_geo_union_all(a, s->values, s->n,
+		    s->grid_size > 0 ? s->grid_size : -1, out);
+	}
 }
 
 static const struct ex_agg_ops gathering = {sizeof(struct gathered),
@@ -138,6 +153,12 @@ const struct ex_agg ex_geo_aggregates[] = {
     AGG(2201901, "postgis.st_3dextent", extent, 0, EX_BOX3D, GEOMETRY),
     AGG(2201902, "postgis.st_collect", gathering, COLLECT, GEOMETRY, GEOMETRY),
     AGG(2201904, "postgis.st_makeline", gathering, MAKE_LINE, GEOMETRY,
+	GEOMETRY),
+    AGG(2202900, "postgis.st_union", gathering, UNION, GEOMETRY, GEOMETRY),
+    AGG(2202901, "postgis.st_union", gathering, UNION_ON_GRID, GEOMETRY,
+	GEOMETRY, FLOAT8),
+    AGG(2202902, "postgis.st_memunion", gathering, UNION, GEOMETRY, GEOMETRY),
+    AGG(2202903, "postgis.st_polygonize", gathering, POLYGONIZE, GEOMETRY,
 	GEOMETRY),
     EX_PARTITIONWISE(2201905, "postgis.st_clusterdbscan", ex_geo_dbscan,
 	EX_INT4, GEOMETRY, FLOAT8, EX_INT4),

@@ -39,15 +39,22 @@ widen(struct geo_box3d *box, struct geo_point by)
 	box->zmax += by.z;
 }
 
+/* As for Z, holes and the middle points of arcs do not count. */
 static void
-include_measures(struct geo *leaf, void *arg)
+include_measures(const struct geo *g, double range[2])
 {
-	double *range = arg;
+	uint32_t step = g->kind == GEO_POLYGON          ? g->n
+			: g->kind == GEO_CIRCULARSTRING ? 2
+							: 1;
 
-	for (uint32_t i = 0; i < leaf->n; i++) {
-		range[0] = fmin(range[0], leaf->points[i].m);
-		range[1] = fmax(range[1], leaf->points[i].m);
-	}
+	guard_poll();
+	for (uint32_t i = 0; i < g->n; i += step)
+		if (ex_geo_is_leaf(g->kind)) {
+			range[0] = fmin(range[0], g->points[i].m);
+			range[1] = fmax(range[1], g->points[i].m);
+		} else {
+			include_measures(g->parts[i], range);
+		}
 }
 
 /* The left corners get the least Z and M, and the right ones the greatest. */
@@ -63,7 +70,7 @@ BODY(expand)
 		return NULL;
 	widen(&box, by);
 	if (g->has_m)
-		ex_geo_each_leaf(g, include_measures, measures);
+		include_measures(g, measures);
 	rectangle = ex_geo_new_rectangle(ctx->arena, &box.xy, g);
 	for (uint32_t i = 0; i < rectangle->parts[0]->n; i++) {
 		struct geo_point *p = &rectangle->parts[0]->points[i];

@@ -209,7 +209,7 @@ sort_by_kind(struct arena *a, struct geo *groups[GEO_KINDS], struct geo *g)
 {
 	guard_poll();
 	if (ex_geo_is_collection(g->kind)) {
-		for (uint32_t i = 0; i < g->n; i++)
+		for (uint32_t i = ex_geo_is_empty(g) ? g->n : 0; i < g->n; i++)
 			sort_by_kind(a, groups, g->parts[i]);
 		return;
 	}
@@ -248,7 +248,8 @@ homogenized(struct arena *a, struct geo *g, int64_t i)
 /* The point comes first, so that ex_geo_compare_points sorts ends. */
 struct end {
 	struct geo_point point;
-	uint32_t position;
+	uint32_t first; /* the first end at this point */
+	uint32_t place; /* in the boundary, from 1; 0 if it is not in it */
 };
 
 static uint32_t
@@ -262,34 +263,47 @@ add_ends(struct end *ends, uint32_t n, const struct geo *line)
 	last = line->points[line->n - 1];
 	if (ex_geo_same_place(first, last) && first.z == last.z)
 		return n;
-	ends[n] = (struct end){first, n};
-	ends[n + 1] = (struct end){last, n + 1};
+	ends[n] = (struct end){first, n, 0};
+	ends[n + 1] = (struct end){last, n + 1, 0};
 	return n + 2;
 }
 
-/* The points at which an odd number of lines end, in the order of their last
- * occurrence. */
+/* The points at which an odd number of lines end. They come in PostGIS's order:
+ * where a second end cancels a point, the last point so far takes its place. */
 static struct geo *
 boundary_of_lines(
     struct arena *a, const struct geo *like, struct geo **lines, uint32_t count)
 {
 	struct geo *all = ex_geo_new(a, GEO_MULTIPOINT, like);
-	struct end *ends = NEW_N(a, struct end, 2 * (size_t)count);
-	struct geo **odd = NEW_N(a, struct geo *, 2 * (size_t)count);
-	uint32_t n = 0;
+	struct end *ends = NEW_N(a, struct end, 2 * (size_t)count), *sorted;
+	uint32_t *listed = NEW_N(a, uint32_t, 2 * (size_t)count);
+	uint32_t n = 0, n_listed = 0;
 
 	for (uint32_t i = 0; i < count; i++)
 		n = add_ends(ends, n, lines[i]);
-	guard_sort(ends, n, sizeof *ends, ex_geo_compare_points);
-	for (uint32_t i = 0; i < n; i++)
-		if (i + 1 < n && !ex_geo_compare_points(&ends[i], &ends[i + 1]))
-			i++;
-		else
-			odd[ends[i].position] =
-			    ex_geo_new_point(a, ends[i].point, like);
-	for (uint32_t i = 0; i < n; i++)
-		if (odd[i])
-			ex_geo_add_part(a, all, odd[i]);
+	if (n == 0)
+		return all;
+	sorted = arena_dup(a, ends, n * sizeof *ends);
+	guard_sort(sorted, n, sizeof *sorted, ex_geo_compare_points);
+	for (uint32_t i = 1; i < n; i++)
+		if (!ex_geo_compare_points(&sorted[i - 1], &sorted[i]))
+			ends[sorted[i].first].first =
+			    ends[sorted[i - 1].first].first;
+	for (uint32_t i = 0; i < n; i++) {
+		struct end *e = &ends[ends[i].first];
+
+		if (e->place) {
+			listed[e->place - 1] = listed[--n_listed];
+			ends[listed[n_listed]].place = e->place;
+			e->place = 0;
+		} else {
+			listed[n_listed++] = e->first;
+			e->place = n_listed;
+		}
+	}
+	for (uint32_t i = 0; i < n_listed; i++, guard_poll())
+		ex_geo_add_part(
+		    a, all, ex_geo_new_point(a, ends[listed[i]].point, like));
 	return all;
 }
 

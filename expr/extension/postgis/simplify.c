@@ -120,7 +120,7 @@ ex_geo_simplify(struct arena *a, struct geo *g, double tolerance, bool preserve)
 	guard_poll();
 	if (ex_geo_is_leaf(g->kind)) {
 		changed = simplify_leaf(a, g, tolerance, LINE_MIN);
-		if (changed && !preserve && g->n == LINE_MIN &&
+		if (!preserve && g->n == LINE_MIN &&
 		    ex_geo_same_place(g->points[0], g->points[1]))
 			g->n = 0;
 		return changed;
@@ -310,7 +310,7 @@ static void
 thin_multipoint(struct arena *a, struct geo *g, double tolerance)
 {
 	struct thinning t = {
-	    {.bound = fabs(tolerance), .visit = empty_neighbour}, g->parts};
+	    {.bound = tolerance, .visit = empty_neighbour}, g->parts};
 	const struct geo_bvh *tree;
 	struct geo_bvh *leaves;
 
@@ -322,7 +322,7 @@ thin_multipoint(struct arena *a, struct geo *g, double tolerance)
 	for (uint32_t i = 0; i < g->n; i++)
 		leaves[i] = leaf_at(g, i);
 	tree = ex_geo_bvh_build(a, leaves, g->n);
-	for (uint32_t i = 0; i < g->n && !isnan(tolerance); i++) {
+	for (uint32_t i = 0; i < g->n && tolerance >= 0; i++) {
 		struct geo_bvh leaf = leaf_at(g, i);
 
 		if (g->parts[i]->n)

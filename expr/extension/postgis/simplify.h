@@ -7,7 +7,7 @@
 
 /* The Douglas-Peucker algorithm. Lines and rings that collapse are dropped,
  * except that `preserve` keeps lines and outer rings. Returns whether it has
- * removed anything. */
+ * removed a point from a line or ring. */
 bool ex_geo_simplify(
     struct arena *a, struct geo *g, double tolerance, bool preserve);
 

@@ -94,15 +94,21 @@ shape_query(struct arena *a, const struct ex_term_condition *c)
 	return any;
 }
 
+bool
+ex_is_spatial_distance(const struct expr *e)
+{
+	return e->node == EX_CALL && e->n_args == 2 &&
+	       ex_is_spatial(e->args[0]->type) &&
+	       (is_op(e, "<->") || is_op(e, "<#>"));
+}
+
 const struct expr *
 ex_distance_operand(const struct expr *e, struct val *from)
 {
 	const struct expr *constant;
 	bool side;
 
-	if (e->node != EX_CALL || e->n_args != 2 ||
-	    !ex_is_spatial(e->args[0]->type) ||
-	    !(is_op(e, "<->") || is_op(e, "<#>")))
+	if (!ex_is_spatial_distance(e))
 		return NULL;
 	side = e->args[0]->node == EX_CONST;
 	constant = e->args[!side];

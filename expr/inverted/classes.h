@@ -22,6 +22,8 @@ ex_is_spatial(uint32_t type)
 const struct ex_opclass *ex_built_in_class(
     const struct cl_index *x, uint32_t column);
 
+/* Whether e is a call of <-> or <#> on spatial values. */
+bool ex_is_spatial_distance(const struct expr *e);
 /* If e is the distance between an expression and a spatial constant, returns
  * the expression and sets *from. Otherwise returns NULL. */
 const struct expr *ex_distance_operand(const struct expr *e, struct val *from);

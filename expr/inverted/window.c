@@ -42,7 +42,7 @@ number_at(uint64_t coordinate)
 	if (n < ZERO / 2)
 		size = (double)(int64_t)n / LINEAR_SCALE;
 	else if (bits < double_bits(HUGE_VAL))
-		memcpy(&size, &bits, sizeof size);
+		size = double_of_bits(bits);
 	return coordinate < ZERO ? -size : size;
 }
 

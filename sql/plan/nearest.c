@@ -1,23 +1,24 @@
 #include "sql/plan/nearest.h"
 
-#include "expr/geometry/shape.h"
+#include "cluster/feature.h"
 #include "expr/inverted/classes.h"
+#include "expr/inverted/proximity.h"
 #include "expr/lenient.h"
+#include "sql/plan/index_tree.h"
 #include "sql/plan/join_terms.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/plan_int.h"
 #include "sql/plan/plan_vector.h"
 
 #define FN_FLOAT8_LE 296u
-/* The distance from a constant beyond this could overflow for ordinary rows. */
-#define COORDINATE_MAX 1e100
 /* The density around the constant is that of so many sample rows. */
 #define NEIGHBOURS 8u
 /* Too small a radius costs round trips, and too large a one a full scan. */
-#define RADIUS_MIN 1e-4
-#define GROWTH_MIN 1.5
-#define GROWTH_MAX 6.0
-#define RINGS_MAX  24u
+#define RADIUS_MIN        1e-4
+#define RADIUS_MIN_METRES 10.0
+#define GROWTH_MIN        1.5
+#define GROWTH_MAX        6.0
+#define RINGS_MAX         24u
 /* After this share of the table, one scan reads the rest. */
 #define SHARE_MAX 0.1
 /* Beyond this share, a node scans its rows instead of using a vector index. */
@@ -41,28 +42,76 @@ sql_may_be_nearest(const struct sql_goal *g)
 	const struct expr *e = g->n_terms ? g->terms[0].e : NULL;
 
 	return e && e->type == EX_FLOAT8 && e->n_args == 2 &&
-	       ex_is_shape(e->args[0]->type) && ex_is_shape(e->args[1]->type);
+	       ex_is_spatial(e->args[0]->type) &&
+	       ex_is_spatial(e->args[1]->type);
 }
 
 static bool
-has_index(
-    struct sql_exec *x, const struct sql_path *table, const struct expr *e)
+is_index_column(struct sql_exec *x, const struct sql_rel *rel,
+    const struct cl_index *index, uint32_t i, const struct expr *e)
+{
+	const struct expr *tree;
+
+	if (e->node == EX_COLUMN)
+		return index->columns[i].column == sql_column_id(rel, e);
+	tree = sql_index_column_tree(x, rel, index, i);
+	return tree && ex_equal(tree, e);
+}
+
+static const struct cl_index *
+index_for(struct sql_exec *x, const struct sql_path *table,
+    const struct expr *e, uint32_t *column)
 {
 	const struct cl_index *index;
 	size_t at = 0;
 
-	while ((
-	    index = cl_index_each(x->env->catalog, table->rel->table->id, &at)))
-		if (index->all_classes && sql_index_serves(x, table, index, e))
-			return true;
-	return false;
+	if (x->env->disabled & (SQL_METHOD_INDEXSCAN | SQL_METHOD_BITMAPSCAN) ||
+	    !sql_rel_network(x, table->rel).one_snapshot)
+		return NULL;
+	while ((index = cl_index_each(
+		    x->env->catalog, table->rel->table->id, &at))) {
+		if (!index->all_classes ||
+		    !sql_index_serves(x, table, index, e))
+			continue;
+		for (*column = 0; *column < index->n_columns; ++*column)
+			if (is_index_column(x, table->rel, index, *column, e))
+				return index;
+	}
+	return NULL;
 }
 
-static bool
-is_moderate(struct ex_rect r)
+/* The windows of rings also limit what a serializable transaction has read, and
+ * which of a transaction's own writes it has to look at. */
+const struct cl_index *
+sql_searchable_index(struct sql_exec *x, const struct sql_path *table,
+    const struct expr *e, uint32_t *column)
 {
-	return fmin(r.low.x, r.low.y) > -COORDINATE_MAX &&
-	       fmax(r.high.x, r.high.y) < COORDINATE_MAX;
+	if (!cl_has_level(x->env->catalog, CL_FEATURE_POSTGIS) ||
+	    table->rel->partitions ||
+	    !sql_can_run(x, table->rel, EX_PROGRAM_TOP) || x->src->repeatable ||
+	    sql_has_written(x, table->rel))
+		return NULL;
+	return index_for(x, table, e, column);
+}
+
+/* A distance from a constant. */
+struct measure {
+	const struct expr *operand; /* NULL: it is none, or has no origin */
+	struct ex_metric metric;
+	struct ex_rect origin;
+};
+
+static struct measure
+measure_of(const struct expr *distance)
+{
+	struct measure m = {.operand = NULL};
+	struct val from;
+
+	m.operand = ex_distance_operand(distance, &from);
+	if (m.operand &&
+	    !ex_origin_of(distance->u.func, from, &m.metric, &m.origin))
+		m.operand = NULL;
+	return m;
 }
 
 double
@@ -70,13 +119,11 @@ sql_rings_cost(struct sql_exec *x, const struct sql_path *table,
     const struct sql_term *term, double wanted)
 {
 	const struct cl_table *t = table->rel->table;
-	struct val from;
-	const struct expr *e = ex_distance_operand(sql_fold(x, term->e), &from);
+	const struct expr *e = measure_of(sql_fold(x, term->e)).operand;
+	uint32_t column;
 
 	if (!e || term->desc || term->nulls_first ||
-	    x->env->disabled & (SQL_METHOD_INDEXSCAN | SQL_METHOD_BITMAPSCAN) ||
-	    !is_moderate(ex_shape_envelope(from)) || !has_index(x, table, e) ||
-	    !sql_rel_network(x, table->rel).one_snapshot)
+	    !index_for(x, table, e, &column))
 		return HUGE_VAL;
 	/* Several rings may test the same row. */
 	for (uint32_t i = 0; i < table->filter.n; i++)
@@ -104,47 +151,48 @@ sql_ranked_rows_max(const struct sql_path *table)
 
 /* ---- radii ---- */
 
+/* Scales the gaps of the nearest sample rows to the rows that are wanted, as if
+ * the rows around the origin were spread evenly. One corner of each value
+ * stands for it. */
 static double
-gap(double low, double high, double x)
+first_radius(const struct sql_rings *r, struct sql_ring_position *at)
 {
-	return x < low ? low - x : x > high ? x - high : 0;
-}
+	struct measure m = measure_of(r->distance);
+	double radius =
+	    m.metric.kind == EX_ON_SPHERE ? RADIUS_MIN_METRES : RADIUS_MIN;
+	double least[NEIGHBOURS + 1], most = 0;
+	const struct sql_column_statistics *c;
+	uint32_t kept = 0, n = 0;
+	struct sql_profile p;
 
-/* Scales the distance of the nearest sample rows to the rows that are wanted,
- * as if the rows around the constant were spread evenly. One point of each
- * shape stands for it. */
-static void
-measure_sample(struct sql_rings *r, struct ex_rect from,
-    const struct val *sample, uint32_t n)
-{
-	double least[NEIGHBOURS + 1], most = 0; /* squared distances */
-	uint32_t kept = 0;
-
+	sql_profile_open(&p, r->planning.x, r->table->rel);
+	c = sql_profile_column(&p, sql_subject_of(p.rel, m.operand).column);
+	if (c && c->sample && c->values.type == m.operand->type)
+		n = p.statistics->n_sample;
 	for (uint32_t i = 0; i < n; i++) {
-		uint32_t at = kept;
-		struct ex_point p;
-		double x, y, square;
+		struct ex_rect bounds[2];
+		uint32_t to = kept;
+		double gap;
 
-		if (sample[i].null)
+		if (c->sample[i].null)
 			continue;
-		p = ex_point_of(sample[i]);
-		x = gap(from.low.x, from.high.x, p.x);
-		y = gap(from.low.y, from.high.y, p.y);
-		square = x * x + y * y;
-		if (!isfinite(square + p.x + p.y))
+		(void)ex_indexed_bounds(c->sample[i], bounds);
+		bounds->high = bounds->low;
+		gap = ex_gap(m.metric, &m.origin, bounds, HUGE_VAL);
+		if (!isfinite(gap))
 			continue;
-		most = square > most ? square : most;
-		for (; at && least[at - 1] > square; at--)
-			least[at] = least[at - 1];
-		least[at] = square;
+		most = gap > most ? gap : most;
+		for (; to && least[to - 1] > gap; to--)
+			least[to] = least[to - 1];
+		least[to] = gap;
 		kept += kept < NEIGHBOURS;
 	}
+	at->farthest = kept ? most + radius : HUGE_VAL;
 	if (!kept)
-		return;
-	r->nearest = sqrt(least[0]) + RADIUS_MIN;
-	r->farthest = sqrt(most) + RADIUS_MIN;
-	r->first_radius += sqrt(least[kept - 1] * with_margin(r->goal.wanted) *
-				n / kept / fmax(1, r->table->rows));
+		return radius;
+	at->nearest = least[0] + radius;
+	return radius + least[kept - 1] * sqrt(with_margin(r->goal.wanted) * n /
+					       kept / fmax(1, r->table->rows));
 }
 
 struct sql_plan_node *
@@ -152,23 +200,9 @@ sql_rings_plan(const struct sql_rings *how)
 {
 	struct sql_exec *x = how->planning.x;
 	struct sql_rings *r = arena_dup(x->arena, how, sizeof *r);
-	const struct sql_column_statistics *c;
-	struct sql_profile p;
-	const struct expr *e;
-	struct val from;
 
 	r->distance = sql_fold_top_key(x, r->goal.terms[0].e);
-	if (r->ranked)
-		return SQL_PLAN(x, RINGS, .u.rings = r);
-	r->first_radius = RADIUS_MIN;
-	r->farthest = HUGE_VAL;
-	e = ex_distance_operand(r->distance, &from);
-	ASSERT(e != NULL);
-	sql_profile_open(&p, x, r->table->rel);
-	c = sql_profile_column(&p, sql_subject_of(p.rel, e).column);
-	if (c && c->sample && c->values.type == e->type)
-		measure_sample(r, ex_shape_envelope(from), c->sample,
-		    p.statistics->n_sample);
+	ASSERT(r->ranked || measure_of(r->distance).operand);
 	return SQL_PLAN(x, RINGS, .u.rings = r);
 }
 
@@ -180,15 +214,13 @@ next_radius(const struct sql_rings *r, const struct sql_ring_position *at)
 	double growth = at->rows ? sqrt(aim / rows) : GROWTH_MAX;
 	double radius = at->radius * fmin(GROWTH_MAX, fmax(GROWTH_MIN, growth));
 
-	if (!at->rings)
-		return r->first_radius;
-	if (at->rings == RINGS_MAX || at->radius >= r->farthest ||
+	if (at->rings == RINGS_MAX || at->radius >= at->farthest ||
 	    rows >
 		SHARE_MAX * sql_table_rows(r->planning.x, r->table->rel->table))
 		return HUGE_VAL;
 	/* A search from outside the data should stop at its edge. */
-	return !at->rows && at->radius < r->nearest ? fmin(radius, r->nearest)
-						    : radius;
+	return !at->rows && at->radius < at->nearest ? fmin(radius, at->nearest)
+						     : radius;
 }
 
 /* ---- one ring ---- */
@@ -243,6 +275,46 @@ plan_ring(const struct sql_rings *r, const struct sql_path *ring,
 	*out = sql_plan_new(p->x, r->sort);
 	(*out)->left = sql_plan_new(p->x, r->sort->left);
 	(*out)->left->left = *scan;
+	return NULL;
+}
+
+void
+sql_scan_by_terms(struct sql_plan_node *scan, const struct cl_index *index,
+    const struct ex_term_query *q)
+{
+	scan->u.scan->req.inverted = index;
+	scan->u.scan->req.terms = arena_dup(scan->x->arena, q, sizeof *q);
+}
+
+/* Plans the whole goal as one search at the nodes, or leaves *out NULL. */
+static struct err *
+plan_search(const struct sql_rings *r, struct sql_plan_node **out)
+{
+	struct measure m = measure_of(r->distance);
+	struct ex_proximity how = {
+	    .metric = m.metric, .origins = &m.origin, .n_origins = 1};
+	const struct cl_index *index = sql_searchable_index(
+	    r->planning.x, r->table, m.operand, &how.column);
+	struct sql_plan_node *scan, *sorted;
+	const struct sql_scan_req *req;
+	struct ex_term_query q;
+	struct sql_path all;
+
+	if (!index || !r->goal.first)
+		return NULL;
+	all = whole_table(r);
+	TRY(plan_ring(r, &all, &scan, &sorted));
+	if (!sql_is_scan_plan(scan) ||
+	    !sql_push_first_rows(scan, r->planning.q, &r->goal))
+		return NULL;
+	req = &scan->u.scan->req;
+	if (req->index || req->n_candidates ||
+	    (req->inverted && (req->inverted != index ||
+				  !ex_proximity_confine(&how, req->terms))))
+		return NULL;
+	q = ex_proximity_query(r->planning.x->arena, &how);
+	sql_scan_by_terms(scan, index, &q);
+	*out = sorted;
 	return NULL;
 }
 
@@ -301,10 +373,16 @@ sql_next_ring(const struct sql_rings *r, struct sql_ring_position *at,
 	/* A ring omits the rows beyond the goal's first, so none may follow. */
 	if (isinf(at->radius) || (r->goal.first && at->rows >= r->goal.first))
 		return NULL;
+	if (!at->rings)
+		TRY(plan_search(r, out));
+	if (*out) {
+		at->radius = HUGE_VAL;
+		return NULL;
+	}
 	ring = whole_table(r);
 	if (at->rings)
 		add_limit(r, at->radius, false, &ring.filter);
-	at->radius = next_radius(r, at);
+	at->radius = at->rings ? next_radius(r, at) : first_radius(r, at);
 	at->rings++;
 	if (!isinf(at->radius))
 		add_limit(r, at->radius, true, &ring.filter);

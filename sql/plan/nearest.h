@@ -1,9 +1,12 @@
-/* Nearest-neighbour order: ORDER BY the distance between an indexed shape or
- * vector and a constant (doc/internals/ordering.md).
+/* Nearest-neighbour order: ORDER BY the distance between an indexed spatial
+ * value or vector and a constant (doc/internals/ordering.md).
  *
  * The table is read in *rings* of growing distance, each by an ordinary scan
  * and sort. The rings partition the rows of one snapshot, and the last ring has
  * no outer limit, so their radii affect only the speed.
+ *
+ * If the number of rows is known, the nodes can search an index of rectangles
+ * for them (expr/inverted/proximity.h). The first ring is then the only one.
  *
  * A vector index finds the nearest rows, and not those within a radius. So a
  * *ranked* ring has a number of rows, and its last one gives the radius. */
@@ -21,8 +24,6 @@ struct sql_rings {
 	uint64_t ranked; /* the rows of the first ring; 0: it has a radius */
 	/* Set by sql_rings_plan: */
 	struct expr *distance;
-	double first_radius;
-	double nearest, farthest; /* among the sample rows, if there are any */
 };
 
 /* How far an execution has come. All zero at first. */
@@ -30,6 +31,7 @@ struct sql_ring_position {
 	uint32_t rings;
 	double radius; /* of the last one; infinite if no other follows */
 	uint64_t rows; /* in these rings; the executor counts them */
+	double nearest, farthest; /* among the sample rows, if there are any */
 	/* Ranked rings use these two instead of the radius. */
 	struct val
 	    last; /* the distance of the last row; the executor sets it */
@@ -46,6 +48,14 @@ double sql_rings_cost(struct sql_exec *x, const struct sql_path *table,
 /* Returns how many of the table's rows are cheaper to find by ranked rings than
  * by reading all of them. */
 double sql_ranked_rows_max(const struct sql_path *table);
+/* Returns the index in which the nodes can search for the path's rows by their
+ * values of e, and sets *column to its position there. Otherwise NULL. */
+const struct cl_index *sql_searchable_index(struct sql_exec *x,
+    const struct sql_path *table, const struct expr *e, uint32_t *column);
+/* Makes a scan by primary key ask the index for its candidates. */
+struct ex_term_query;
+void sql_scan_by_terms(struct sql_plan_node *scan, const struct cl_index *index,
+    const struct ex_term_query *q);
 struct sql_plan_node *sql_rings_plan(const struct sql_rings *how);
 /* Plans the ring after *at, and advances *at. Sets *out to NULL at the end. */
 struct err *sql_next_ring(const struct sql_rings *r,

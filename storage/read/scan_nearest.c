@@ -1,19 +1,23 @@
 /* A scan under a TOP program that orders by a distance, which reads only the
- * rows that a vector index makes likely (doc/internals/vectors.md).
+ * rows that a vector index makes likely (doc/internals/vectors.md), or that an
+ * index of rectangles allows (doc/internals/indexes.md).
  *
- * A slice takes one batch of consecutive keys. It selects candidates by their
- * codes, measures them in the order of their lower bounds, and gives the
- * program the nearest in key order. Only that last step changes the page, so
- * the others may be repeated or abandoned. */
+ * A slice takes one batch of consecutive keys; with rectangles, all keys of a
+ * walk. It selects candidates by their entries, measures them in the order of
+ * their lower bounds, and gives the program the nearest in key order. Only that
+ * last step changes the page, so the others may be repeated or abandoned. */
 #include <math.h>
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "base/order.h"
 #include "expr/extension/vector/code.h"
+#include "expr/inverted/classes.h"
 #include "expr/pushdown/top.h"
 #include "storage/engine/prefetch.h"
 #include "storage/read/scan_codes.h"
 #include "storage/read/scan_postings.h"
+#include "storage/read/scan_rectangles.h"
 
 /* Each further selection aims at so many times the rows. */
 #define GROWTH 4u
@@ -22,21 +26,37 @@
 #define READS_FREE     256u
 #define READS_A_RESULT 8u
 #define READS_A_CHECK  64u /* of the time */
+/* A search from more origins takes too long for the node's loop. */
+#define ORIGINS_ON_LOOP 8u
 
-const struct ex_code_query *
-st_scan_nearest_open(const struct st_scan *s, const struct st_scan_terms *t)
+static bool
+orders_by_distance(const struct ex_program *p)
 {
-	const struct ex_program *p = s->program;
+	return p && p->kind == EX_PROGRAM_TOP && !p->n_group_keys &&
+	       p->ties != EX_TIES_DENSE && p->keys[0].e->type == EX_FLOAT8 &&
+	       !p->keys[0].order.desc && !p->keys[0].order.nulls_first;
+}
+
+bool
+st_scan_nearest_open(const struct st_scan *s, struct st_scan_terms *t)
+{
+	struct str term = t->request.query.term;
+	const struct ex_proximity *how;
 	enum ex_vec_metric metric;
 
-	if (!p || p->kind != EX_PROGRAM_TOP || p->n_group_keys ||
-	    p->ties == EX_TIES_DENSE || p->keys[0].e->type != EX_FLOAT8 ||
-	    p->keys[0].order.desc || p->keys[0].order.nulls_first ||
-	    t->request.kind != EX_TERM_CANDIDATES ||
-	    s->sandboxed == EX_ALL_CALLS || s->series ||
-	    !ex_code_metric(t->index, &metric))
-		return NULL;
-	return ex_code_query_new(s->arena, metric, t->request.query.term);
+	if (t->request.kind != EX_TERM_CANDIDATES ||
+	    s->sandboxed == EX_ALL_CALLS || s->series)
+		return false;
+	if (ex_code_metric(t->index, &metric)) {
+		t->nearest = ex_code_query_new(s->arena, metric, term);
+		return t->nearest && orders_by_distance(s->program);
+	}
+	how = t->proximity = ex_proximity_decode(s->arena, term);
+	return how && how->column < t->index->n_columns &&
+	       ex_is_spatial(t->index->columns[how->column].type) &&
+	       ex_opclass_of(t->index, how->column) &&
+	       (how->rank ? !s->program && !s->filter
+			  : orders_by_distance(s->program));
 }
 
 struct batch {
@@ -47,7 +67,7 @@ struct batch {
 	struct st_selection sel;
 	/* Rows that pass the filter, with their exact distances. */
 	struct st_candidate *found;
-	uint32_t n_found;
+	uint32_t n_found, found_cap;
 	struct st_least nearest;
 	uint64_t reads;
 };
@@ -211,6 +231,8 @@ measure(struct batch *b, const struct st_selection *from)
 			continue;
 		c.low = distance_of(&v);
 		st_least_add(&b->nearest, c.low);
+		b->found = arena_more(b->slice->arena, b->found, b->n_found,
+		    &b->found_cap, sizeof c);
 		b->found[b->n_found++] = c;
 	}
 	return !st_scan_page_ends(s) && !kv_failed(b->kv);
@@ -231,8 +253,6 @@ find_nearest(struct batch *b)
 	for (;; rank *= GROWTH) {
 		select_candidates(b, rank, known);
 		b->nearest = st_least_new(a, limit, known);
-		b->found = NEW_N(
-		    a, struct st_candidate, b->sel.n + b->unindexed.n + 1);
 		b->n_found = 0;
 		if (!measure(b, &b->unindexed) || !measure(b, &b->sel))
 			return false;
@@ -240,6 +260,80 @@ find_nearest(struct batch *b)
 		    mutate("selection_not_widened"))
 			return true;
 	}
+}
+
+/* Takes candidates in growing portions, so that a filter that rejects many
+ * still lets the sandbox and the disk work ahead. */
+static bool
+measure_rectangles(struct batch *b, struct st_rectangles *r)
+{
+	struct st_scan *s = b->slice->scan;
+	uint32_t portion = s->program->limit;
+
+	st_rectangles_start(r, s->terms->proximity->origins);
+	do {
+		b->sel.n = 0;
+		if (!b->sel.entries && b->reads + portion > READS_FREE)
+			b->sel.entries = u64_min(UINT32_MAX,
+			    st_scan_slot_rows(b->slice, b->kv, s->at.slot));
+		if (!st_rectangles_next(
+			r, portion, b->nearest.bound, &b->sel) ||
+		    !measure(b, &b->sel))
+			return false;
+		portion = (uint32_t)u64_min(2 * portion, READS_A_CHECK);
+	} while (b->sel.n);
+	return true;
+}
+
+/* If too few rows have a distance, those without one follow. They have no
+ * entries, but cannot pass a filter that implies windows. */
+static bool
+find_by_rectangles(struct batch *b)
+{
+	struct st_scan *s = b->slice->scan;
+	const struct ex_proximity *how = s->terms->proximity;
+	struct st_rectangles *r;
+	bool found;
+
+	b->nearest = st_least_new(b->slice->arena, s->program->limit,
+	    distance_of(ex_top_last_key(st_scan_program_top(s))));
+	if (!measure(b, &b->unindexed))
+		return false;
+	r = st_rectangles_open(b->kv, b->slice, &b->unindexed);
+	found = measure_rectangles(b, r);
+	st_rectangles_close(r);
+	s->at.by_rows |= found && b->nearest.bound >= ex_horizon(how->metric) &&
+			 (!how->n_windows || b->nearest.n == s->program->limit);
+	return found && !s->at.by_rows;
+}
+
+/* Makes a key list of the rows with the least gaps from each origin. */
+static bool
+list_neighbours(struct batch *b)
+{
+	struct st_scan *s = b->slice->scan;
+	const struct ex_proximity *how = s->terms->proximity;
+	struct st_rectangles *r =
+	    st_rectangles_open(b->kv, b->slice, &b->unindexed);
+	bool found = true;
+
+	for (uint32_t i = 0; found && i < how->n_origins; i++) {
+		st_rectangles_start(r, &how->origins[i]);
+		found = st_rectangles_next(r, how->rank, HUGE_VAL, &b->sel);
+	}
+	st_rectangles_close(r);
+	if (!found)
+		return false;
+	st_scan_list_begin(s, UINT32_MAX);
+	for (uint32_t i = 0; i < b->sel.n + b->unindexed.n; i++) {
+		const struct st_candidate *c =
+		    i < b->sel.n ? &b->sel.list[i]
+				 : &b->unindexed.list[i - b->sel.n];
+
+		(void)st_scan_list_offer(s, cl_key_slot_of(c->key), pk_of(c));
+	}
+	st_scan_restart_clock(b->slice);
+	return true;
 }
 
 /* Returns false if the page ends within the batch. */
@@ -252,7 +346,8 @@ take_nearest(struct batch *b)
 	for (uint32_t i = 0; i < b->n_found; i++)
 		if (b->found[i].low <= b->nearest.bound)
 			b->found[n++] = b->found[i];
-	qsort(b->found, n, sizeof *b->found, by_key);
+	if (n > 1)
+		qsort(b->found, n, sizeof *b->found, by_key);
 	for (uint32_t i = 0; i < n; i++) {
 		struct str row;
 
@@ -273,8 +368,19 @@ st_scan_nearest(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 {
 	struct st_scan *s = sl->scan;
 	struct batch b = {.slice = sl, .kv = kv, .looked = looked};
+	const struct ex_proximity *how = s->terms->proximity;
 
-	if (!list_unindexed(&b) || !find_nearest(&b) || !take_nearest(&b))
+	if (how && how->n_origins > ORIGINS_ON_LOOP && !s->pooled) {
+		s->pooled = true;
+		return false;
+	}
+	if (!list_unindexed(&b))
+		return false;
+	if (how && how->rank)
+		return list_neighbours(&b) &&
+		       st_scan_list_take(kv, sl, NULL, looked);
+	if (!(how ? find_by_rectangles(&b) : find_nearest(&b)) ||
+	    !take_nearest(&b))
 		return false;
 	*looked += b.reads;
 	if (!b.sel.last.len)

@@ -1,6 +1,6 @@
 /* Scans by an inverted index: scan_postings.c (cursors over posting lists),
  * scan_terms.c (candidates and the top-k shortcut), scan_statistics.c and
- * scan_nearest.c (vector indexes). */
+ * scan_nearest.c (searches by distance). */
 #ifndef STORAGE_READ_SCAN_POSTINGS_H
 #define STORAGE_READ_SCAN_POSTINGS_H
 
@@ -20,7 +20,8 @@ struct st_scan_terms {
 	bool decided; /* then: they also tell whether a row passes the filter */
 	uint32_t
 	    *rows_walk; /* 1 + a walk whose statistics come from its rows */
-	const struct ex_code_query *nearest; /* of a vector index; else NULL */
+	const struct ex_code_query *nearest;  /* of a vector index; else NULL */
+	const struct ex_proximity *proximity; /* of rectangles; else NULL */
 };
 
 /* Sets s->terms and the candidates, after st_scan_open. */
@@ -32,9 +33,8 @@ bool st_scan_by_terms(
 bool st_scan_statistics(
     struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
 bool st_scan_nearest(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked);
-/* Returns NULL if the index cannot serve the scan's EX_TERM_NEAREST. */
-const struct ex_code_query *st_scan_nearest_open(
-    const struct st_scan *s, const struct st_scan_terms *t);
+/* Returns false if the index cannot serve the scan's EX_TERM_NEAREST. */
+bool st_scan_nearest_open(const struct st_scan *s, struct st_scan_terms *t);
 /* In a thread, gives a slice its full time again. */
 void st_scan_restart_clock(struct st_scan_slice *sl);
 

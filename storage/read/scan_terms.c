@@ -80,7 +80,7 @@ st_scan_terms_open(struct st_scan *s, uint32_t index, struct str request)
 				     index);
 	t->index = def;
 	if (t->request.query.op == EX_TERM_NEAREST &&
-	    !(t->nearest = st_scan_nearest_open(s, t)))
+	    !st_scan_nearest_open(s, t))
 		return NULL;
 	t->current = ex_inverted_is_current(s->arena, def);
 	find_score(s, t);
@@ -325,7 +325,7 @@ st_scan_by_terms(struct kv *kv, struct st_scan_slice *sl, uint64_t *looked)
 		return st_scan_list_take(kv, sl, NULL, looked);
 	if (!s->ranged && !st_scan_slot_rows(sl, kv, s->at.slot))
 		return true;
-	if (s->terms->nearest)
+	if (s->terms->request.query.op == EX_TERM_NEAREST)
 		return st_scan_nearest(kv, sl, looked);
 	usable = st_postings_open(&p, kv, sl, &s->terms->request.query);
 	if (usable)

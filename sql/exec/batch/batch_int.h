@@ -66,6 +66,13 @@ struct sql_batch_fetch {
 	struct expr *test; /* the same conditions, as they are written */
 	/* The query that aggregates exactly these rows, or NULL. */
 	const struct sql_query *grouping;
+	/* If the rows are wanted by their distance from an input. */
+	struct {
+		struct expr *distance; /* a template; NULL: they are not */
+		struct expr *operand;  /* its argument over the table */
+		uint32_t origin;       /* the number of the input */
+		bool has_more_keys;
+	} nearest;
 	bool tight; /* each of its rows gives LIMIT at least one */
 	/* Methods that have failed. */
 	bool no_ranges, no_summary, no_rows;
@@ -139,6 +146,11 @@ bool sql_lists_suffice(
  * refuses them. */
 struct err *sql_fetch_by_values(
     struct sql_batch_fetch *f, struct sql_requests rs);
+
+/* ---- fetch_nearest.c ---- */
+/* Serves the requests of a fetch with `nearest`, or refuses them. */
+struct err *sql_fetch_nearest(
+    struct sql_batch_fetch *f, struct sql_requests all);
 
 /* ---- fetch_ranges.c ---- */
 /* Serves the requests by one scan of their key ranges, or leaves them open.

@@ -2,8 +2,11 @@
  *
  * Fixed relations that fixed conditions connect form one fetch, whose joins the
  * optimizer plans for each batch. Every other relation is a step of its own. */
+#include "expr/extension/postgis/windows.h"
+#include "expr/inverted/classes.h"
 #include "sql/exec/batch/batch_int.h"
 #include "sql/exec/batch/lookahead.h"
+#include "sql/plan/nearest.h"
 #include "sql/plan/path.h"
 #include "sql/plan/plan_int.h"
 #include "sql/rewrite/replace.h"
@@ -346,6 +349,54 @@ take_order(struct dividing *d, struct sql_batch_fetch *f, uint64_t rels)
 	return true;
 }
 
+/* An equality or a window would select a request's rows better. */
+static bool
+has_selective_template(const struct sql_batch_fetch *f)
+{
+	for (uint32_t i = 0; i < f->templates.n; i++) {
+		const struct expr *e = f->templates.items[i];
+
+		if (sql_is_hashable(e) ||
+		    (e->node == EX_CALL && ex_geo_test_of(e->u.func)))
+			return true;
+	}
+	return false;
+}
+
+/* Takes over ORDER BY ... LIMIT if it begins with the distance between an
+ * indexed value and a varying one. */
+static bool
+take_distance(struct dividing *d, struct sql_batch_fetch *f, uint64_t rels)
+{
+	const struct sql_query *q = d->q;
+	struct sql_path table = {.rel = sql_fetch_table(f)};
+	struct expr *e = q->n_sort ? q->outs[q->sort->out].expr : NULL;
+	struct expr **args;
+	uint32_t side, column;
+
+	if (!e || !ex_is_spatial_distance(e) || !q->limit || q->sort->desc ||
+	    q->sort->nulls_first || !sql_select_is_projection(q) ||
+	    !table.rel || table.rel->security || table.rel->mark.pos ||
+	    has_selective_template(f))
+		return false;
+	side = sql_rels_of(q, e->args[1]) != 0;
+	split(d, f->query.where, 0, &table.filter);
+	if (sql_rels_of(q, e->args[side]) != rels ||
+	    sql_rels_of(q, e->args[!side]) ||
+	    sql_expr_varies(d->x, e->args[side]) ||
+	    !sql_searchable_index(d->x, &table, e->args[side], &column))
+		return false;
+	args = arena_dup(d->x->arena, e->args, 2 * sizeof *args);
+	args[!side] =
+	    sql_column_for(d->x->arena, q->width + f->inputs.n, e->args[!side]);
+	f->nearest.distance = ex_call(d->x->arena, e->u.func, args, 2);
+	f->nearest.operand = args[side];
+	f->nearest.origin = f->inputs.n;
+	f->nearest.has_more_keys = q->n_sort > 1;
+	sql_operands_add(d->x->arena, &f->inputs, e->args[!side]);
+	return true;
+}
+
 /* min and max need only the first row that is not NULL. */
 static bool
 take_extreme(
@@ -392,7 +443,7 @@ push_into_fetch(struct dividing *d, struct sql_chain *c, uint64_t rels)
 			    (i == 0 || c->steps[i].kind == SQL_FROM_LEFT);
 	f->query.outs = NEW_N(a, struct sql_out, q->n_sort + 1);
 	f->query.sort = NEW_N(a, struct sql_sort_key, q->n_sort + 1);
-	c->limits = take_order(d, f, rels);
+	c->limits = take_order(d, f, rels) || take_distance(d, f, rels);
 	if (c->n > 1 || c->steps[0].filter || !may_take_grouping(d))
 		return;
 	f->grouping = arena_dup(a, q, sizeof *q);

@@ -134,6 +134,8 @@ sql_fetch_serve(struct sql_batch_fetch *f)
 	struct sql_requests all = f->open;
 
 	f->open = (struct sql_requests){0};
+	if (f->nearest.distance)
+		return sql_fetch_nearest(f, all);
 	while (all.n && !f->owner->full) {
 		uint32_t n = all.n < SQL_RANGES_MAX ? all.n : SQL_RANGES_MAX;
 

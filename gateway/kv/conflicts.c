@@ -203,11 +203,20 @@ take_reply(struct request *r, const struct cl_proposed *in)
 static struct err *
 await_holder(struct finding *f, const struct cl_proposed *held)
 {
+	const struct gw_conflicts *c = f->what;
+	size_t open = f->first;
 	struct gw_stmt waiter = *f->stmt;
 	struct gw_rowlocks *locks = gw_rowlocks_of(&waiter);
 	struct err *e;
 
 	ASSERT(locks);
+	while (open < c->n && (f->keys[open].done || c->found[open]))
+		open++;
+	if (open < c->n && c->before_wait) {
+		TRY(c->before_wait(c, open));
+		if (c->found[open])
+			return NULL;
+	}
 	if (f->what->mode == CL_CONFLICTS_CLAIM) {
 		gw_rowlocks_back(locks, f->savepoint);
 		memset(f->keys, 0, f->what->n * sizeof *f->keys);

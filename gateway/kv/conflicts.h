@@ -15,6 +15,9 @@ struct gw_conflicts {
 	enum cl_conflict_mode mode;
 	/* Whether an entry does not count. May be NULL. */
 	bool (*ignores)(void *arg, uint32_t table, struct str key);
+	/* Precedes a wait, and may find a conflict for the first open key. That
+	 * spares the wait. May be NULL, and may yield. */
+	struct err *(*before_wait)(const struct gw_conflicts *c, size_t key);
 	void *arg;
 	/* Keys that are `found` already are skipped. For the others, `rows`
 	 * gets the key and stamp of a conflicting entry. */

@@ -18,6 +18,7 @@
 #define LATER_MAX     64u
 #define BREATHE_ROWS  256u
 #define DIAGNOSE_KEYS 4096u
+#define PASSED_MAX    8u /* conflicts that are examined before a wait */
 
 /* ---- the transaction's own entries ---- */
 
@@ -62,10 +63,66 @@ own_next(struct own_entries *o)
 
 /* ---- committed entries ---- */
 
+struct committed {
+	struct gw_stmt *stmt;
+	struct gw_overlay_view view;
+	struct gw_duplicates owners;
+	unsigned passed;
+};
+
 static bool
-is_replaced_ev(void *view, uint32_t table, struct str key)
+is_replaced_ev(void *arg, uint32_t table, struct str key)
 {
-	return gw_overlay_find(*(struct gw_overlay_view *)view, table, key);
+	return gw_overlay_find(((struct committed *)arg)->view, table, key);
+}
+
+/* Whether some transaction may still remove the entry. An error recurs in the
+ * wait that follows. */
+static bool
+may_go_ev(void *arg, uint32_t table, struct str key)
+{
+	struct committed *x = arg;
+	struct gw_duplicates d = x->owners;
+	const struct str owner = ex_conflict_owner(d.arena, key);
+	bool busy = false;
+
+	d.busy = &busy;
+	if (!is_replaced_ev(x, table, key) &&
+	    !gw_duplicates_await_owners(&d, &owner, 1) && !busy)
+		return false;
+	return ++x->passed < PASSED_MAX;
+}
+
+/* A key that conflicts with a row without a writer fails whatever becomes of
+ * its other conflicts. */
+static struct err *
+find_lasting_ev(const struct gw_conflicts *c, size_t i)
+{
+	struct committed *x = c->arg;
+	struct sql_row row;
+	bool found = false;
+
+	if (!gw_duplicates_have_owners(&x->owners))
+		return NULL;
+	x->passed = 0;
+	TRY(gw_conflicts_find(x->stmt, x->owners.arena,
+	    &(struct gw_conflicts){c->entries, &c->keys[i], 1,
+		CL_CONFLICTS_READ, .ignores = may_go_ev, .arg = x, .rows = &row,
+		.found = &found}));
+	c->found[i] = found && x->passed < PASSED_MAX;
+	if (c->found[i])
+		c->rows[i] = row;
+	return NULL;
+}
+
+static struct err *
+search_committed(struct committed x, struct gw_conflicts c)
+{
+	x.owners.table = c.entries;
+	c.ignores = is_replaced_ev;
+	c.before_wait = find_lasting_ev;
+	c.arg = &x;
+	return gw_conflicts_find(x.stmt, x.owners.arena, &c);
 }
 
 /* The ATOMIC forms wait for other transactions only at COMMIT. */
@@ -81,13 +138,12 @@ static struct err *
 find_committed(
     struct gw_overlay_source *os, struct arena *a, struct gw_conflicts c)
 {
-	struct gw_overlay_view view = gw_overlay_now(os->overlay);
+	const struct committed x = {os->src.stmt, gw_overlay_now(os->overlay),
+	    .owners = {.src = os->cluster, .arena = a, .env = os->env}};
 
 	if (cl_id_is_temp(c.entries->id))
 		return NULL;
-	c.ignores = is_replaced_ev;
-	c.arg = &view;
-	TRY(gw_conflicts_find(os->src.stmt, a, &c));
+	TRY(search_committed(x, c));
 	for (size_t i = 0; os->rules.reads && i < c.n; i++) {
 		if (!c.found[i] || !c.rows[i].stamp)
 			continue;
@@ -361,13 +417,16 @@ static struct err *
 diagnose(struct arena *a, const struct gw_commit *commit, struct diagnosis *d)
 {
 	struct arena *own = arena_new(a, "diagnosis");
-	struct gw_overlay_view view = commit->rows;
+	const struct committed x = {commit->stmt, commit->rows,
+	    .owners = {.src = gw_source_new(own, commit->stmt),
+		.arena = own,
+		.env = commit->env}};
 	const struct gw_conflicts c = {d->changes[0]->table->t, d->keys, d->n,
 	    commit->stmt->alone ? CL_CONFLICTS_WAIT : CL_CONFLICTS_READ,
-	    is_replaced_ev, &view, NEW_N(own, struct sql_row, d->n),
-	    NEW_N(own, bool, d->n)};
+	    .rows = NEW_N(own, struct sql_row, d->n),
+	    .found = NEW_N(own, bool, d->n)};
 
-	TRY(gw_conflicts_find(commit->stmt, own, &c));
+	TRY(search_committed(x, c));
 	for (size_t i = 0; i < d->n; i++) {
 		if (c.found[i] && d->changes[i]->cond == GW_IF_STILL_ABSENT) {
 			d->first = NULL;

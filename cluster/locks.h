@@ -105,7 +105,8 @@ cl_row_lock_excludes(enum cl_row_lock a, enum cl_row_lock b)
 static inline bool
 cl_index_is_key(const struct cl_index *x)
 {
-	return x->unique && !x->exclusion && !x->n_inputs && !x->where.len;
+	return x->temporal ||
+	       (x->unique && !x->exclusion && !x->n_inputs && !x->where.len);
 }
 
 /* A *strength*, as in LOCK, LOCK_ALL and lock_copy, is an enum cl_row_lock with

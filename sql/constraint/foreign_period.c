@@ -7,6 +7,7 @@
 #include "cluster/key.h"
 #include "expr/array/item.h"
 #include "expr/exclusion/footprint.h"
+#include "expr/exclusion/search.h"
 #include "expr/range/range.h"
 #include "expr/table.h"
 #include "sql/constraint/vanished.h"
@@ -238,21 +239,37 @@ scan_buckets(struct search *s, const struct sql_get_req *what)
 	return NULL;
 }
 
-/* Clears *all if an entry went while its lock was awaited. */
+/* Clears *all if one of the s->n rows went while its lock was awaited. */
 static struct err *
-lock_entries(const struct search *s, struct sql_get_req what, bool *all)
+lock_rows(const struct search *s, struct sql_get_req what,
+    const struct cl_table *t, const struct str *keys, bool *all)
 {
 	struct sql_row *rows = NEW_N(s->arena, struct sql_row, s->n + 1);
 	bool *there = NEW_N(s->arena, bool, s->n + 1);
 
-	what.table = s->k->key;
+	what.table = t;
 	for (uint32_t at = 0, n; at < s->n; at += n) {
 		n = s->n - at < LOCK_BATCH ? s->n - at : LOCK_BATCH;
-		TRY(s->src->ops->get(s->src, s->arena, &what, &s->entries[at],
-		    n, &rows[at], &there[at]));
+		TRY(s->src->ops->get(s->src, s->arena, &what, &keys[at], n,
+		    &rows[at], &there[at]));
 	}
 	*all = !memchr(there, false, s->n);
 	return NULL;
+}
+
+/* FOR UPDATE locks only a row, and must exclude new children too. Rows are
+ * locked before their entries, as writers do. */
+static struct err *
+lock_parents(const struct search *s, const struct sql_get_req *what, bool *all)
+{
+	struct str *owners = NEW_N(s->arena, struct str, s->n + 1);
+
+	*all = true;
+	for (uint32_t i = 0; i < s->n; i++)
+		owners[i] = ex_conflict_owner(s->arena, s->entries[i]);
+	if (what->lock.strength)
+		TRY(lock_rows(s, *what, s->k->parent, owners, all));
+	return *all ? lock_rows(s, *what, s->k->key, s->entries, all) : NULL;
 }
 
 static struct err *
@@ -268,7 +285,7 @@ find_cover(
 		TRY(scan_buckets(s, what));
 		stable = !what->lock.stays;
 		if (!stable)
-			TRY(lock_entries(s, *what, &stable));
+			TRY(lock_parents(s, what, &stable));
 	}
 	for (uint32_t i = 0; i < s->n; i++)
 		TRY(sql_periods_add(*out, s->entries[i]));

@@ -13,6 +13,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from cost import tables, trials  # noqa: E402
 from cost.measure import TIMED_OUT, Server  # noqa: E402
+from seed_ranges import first_fresh_seed  # noqa: E402
 
 # So many trials share their set-ups.
 BATCH = 2000
@@ -89,7 +90,7 @@ def seeds(args):
     if not args.fresh:
         ranges = [[int(n) for n in s.split("-")] for s in args.seeds]
         return (seed for r in ranges for seed in range(r[0], r[-1] + 1))
-    first = random.SystemRandom().randrange(10 ** 9)
+    first = first_fresh_seed() + random.SystemRandom().randrange(10 ** 9)
     deadline = time.monotonic() + args.fresh
     print("trials from seed", first, flush=True)
     return itertools.takewhile(
@@ -121,7 +122,7 @@ def report(name, trial, finding, ours, theirs):
 
 
 def main(args):
-    skaidb = Server(os.environ["PGPORT"], True)
+    skaidb = Server(os.environ["PGPORT"], True, args.split)
     postgres = Server(os.environ["ORACLE_PORT"], False)
     counts, todo = Counter(), chosen_trials(args)
     # A pattern could also cover what a trial of the sample shows without its fix.
@@ -152,4 +153,6 @@ if __name__ == "__main__":
     add("seeds", nargs="*", metavar="SEED", help="a number, or FIRST-LAST")
     add("--fresh", type=int, metavar="SECONDS", help="run new seeds for so long")
     add("--kind", metavar="CHOICES", help="the first choices, as a finding lists them")
+    add("--split", type=int, default=4, metavar="N",
+        help="with --shards, give each large table N shards (default 4)")
     sys.exit(main(parser.parse_args()))

@@ -16,6 +16,7 @@ from migration.database import create_roles  # noqa: E402
 from schedule import generate, known, model  # noqa: E402
 from schedule.findings import HARM  # noqa: E402
 from schedule.tester import Tester  # noqa: E402
+from seed_ranges import first_fresh_seed  # noqa: E402
 
 QUICK_SEEDS = ["80-145"]
 
@@ -38,6 +39,7 @@ def arguments():
     add("--jobs", type=int, default=1, metavar="N", help="run N schedules at a time")
     args = parser.parse_args()
     args.first = random.SystemRandom().randrange(10 ** 8) * generate.BLOCK
+    args.first += first_fresh_seed() * (args.family != "drafted")
     return args
 
 

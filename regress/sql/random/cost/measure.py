@@ -6,9 +6,8 @@ from collections import defaultdict, deque, namedtuple
 
 import psycopg2
 
-from . import tables
+from . import tables, version18
 
-SHARDS = 4
 # So often a statement may run beside its transaction's writes before it counts, since
 # those get an index only once that has been missed several times.
 WARM_UP = 6
@@ -43,12 +42,12 @@ def count_requests(notices):
 
 
 class Server:
-    def __init__(self, port, is_skaidb):
+    def __init__(self, port, is_skaidb, shards=1):
         self.connection = psycopg2.connect(host="127.0.0.1", port=port, user="postgres")
         self.connection.autocommit = True
         self.connection.notices = deque()
         self.cursor, self.is_skaidb = self.connection.cursor(), is_skaidb
-        self.schemas = set()
+        self.schemas, self.shards = set(), shards
         self.run(SETTINGS)
         self.run(FUNCTIONS)
 
@@ -58,7 +57,7 @@ class Server:
 
     def create(self, schema):
         """Keeps a schema that an earlier run has made from the same statements."""
-        statements = list(tables.statements(schema))
+        statements = list(tables.statements(schema, version18.SCHEMAS))
         digest = hashlib.sha256(repr(statements).encode()).hexdigest()
         if self.run(f"select obj_description(to_regnamespace('{schema}'),"
                     " 'pg_namespace')") == [(digest,)]:
@@ -66,7 +65,7 @@ class Server:
         for sql in [f"drop schema if exists {schema} cascade", *statements]:
             self.run(sql)
         if self.is_skaidb and int(os.environ.get("RANDOM_SHARDS", 1)) > 1:
-            self.run(f"""select skaidb.split(oid::regclass::text, {SHARDS})
+            self.run(f"""select skaidb.split(oid::regclass::text, {self.shards})
                 from pg_class where relnamespace = '{schema}'::regnamespace
                 and relkind = 'r' and reltuples > 1000 and relname !~ '^item_'""")
         self.run(f"comment on schema {schema} is '{digest}'")

@@ -246,10 +246,11 @@ def ledger(_, rows):
                     for trigger in triggers)
 
 
-def statements(schema):
+def statements(schema, further):
+    """`further` has the makers of other layouts, by name."""
     layout, size = schema.split("_")
     make = {"events": events, "huge": huge, "blog": blog, "ledger": ledger,
-            "facts": facts}
+            "facts": facts, **further}
     yield f"create schema {schema}; set search_path = {schema}"
     yield from make.get(layout, items)(layout, SIZES[size])
     yield f"""grant usage on schema {schema} to public;

@@ -2,7 +2,9 @@
 import random
 from collections import namedtuple
 
-from . import applications, limits, tables
+from seed_ranges import FIRST_OF_18
+
+from . import applications, limits, tables, version18
 from .conditions import LISTS, condition
 from .forms import FORMS, UNORDERED_FORMS, in_routine
 from .idioms import IDIOMS, MIGRATIONS
@@ -334,6 +336,29 @@ def growing_triggers(r):
                           for n in (40, 400)]
 
 
+def growing_virtual(r):
+    where = condition(r, first_row(r))
+    sql = r.pick(version18.FORMS).format(where)
+    return 1, False, on_both_sizes("virtual", seeking(r) + sql)
+
+
+def growing_periods(r):
+    sql = r.pick(version18.POINTS).format(k=r.randrange(20, ROWS // 5))
+    before, sql = r.pick({"table": None, **version18.WRITES}, table=3), seeking(r) + sql
+    return 1, False, ([Run("periods_large", before(n), sql) for n in WRITES]
+                      if before else on_both_sizes("periods", sql))
+
+
+def growing_period_change(r):
+    sql, n = r.pick(version18.BULK), r.randrange(40, 130)
+    return 10, False, [Run("periods_large", "", MUST_SEEK + sql(size))
+                       for size in (n, 10 * n)]
+
+
+def growing_migration_of_18(r):
+    return 1, False, on_both_sizes("periods", r.pick(version18.MIGRATIONS))
+
+
 def crossing(schema, choices):
     def make(r):
         limit, sql = r.pick(choices)
@@ -364,10 +389,18 @@ FAMILIES = {
     "iterations": (growing_loop, 20),
     "huge": (crossing("huge_large", limits.HUGE), 2),
 }
+FAMILIES_OF_18 = {
+    "virtual": (growing_virtual, 100),
+    "periods": (growing_periods, 80),
+    "period change": (growing_period_change, 3),
+    "migration of 18": (growing_migration_of_18, 5),
+}
 
 
 def trial(seed, wanted=()):
     r = Dice(seed, wanted)
-    make, _ = r.pick(FAMILIES, **{name: f[1] for name, f in FAMILIES.items()})
+    of_18 = wanted[0] in FAMILIES_OF_18 if wanted else seed >= FIRST_OF_18
+    families = FAMILIES_OF_18 if of_18 else FAMILIES
+    make, _ = r.pick(families, **{name: f[1] for name, f in families.items()})
     growth, iterates, runs = make(r)
     return Trial(", ".join(r.kind), growth, iterates, *runs)

@@ -1,7 +1,9 @@
 """Makes the schedule of a seed."""
 import random
 
-from . import tables
+from seed_ranges import FIRST_OF_18
+
+from . import tables, version18
 from .changes import Changes
 from .drafts import Draft
 from .model import PROBE, Schedule, Step
@@ -11,6 +13,7 @@ from .statements import ROW_MODES, Statements
 BLOCK = 20
 # A schedule with DDL costs about four of the first family, and a drafted one fifteen.
 FAMILIES = (("rows",) * 7 + ("ddl",)) * 3 + ("drafted",)
+FAMILIES_OF_18 = ("rows",) * 3 + ("ddl",)
 # None is a statement outside a transaction block.
 LEVELS = (None, "read committed", "repeatable read", "serializable")
 # Each of these transactions reads one of two rows, and then works on the other.
@@ -24,7 +27,8 @@ IN_BLOCK_WEIGHTS = {"table_lock": .8, "cursor": 1, "routine": 2, "constraints": 
 
 
 def family(seed):
-    return FAMILIES[seed // BLOCK % len(FAMILIES)]
+    families = FAMILIES_OF_18 if seed >= FIRST_OF_18 else FAMILIES
+    return families[seed // BLOCK % len(families)]
 
 
 def interleave(r, programs):
@@ -49,13 +53,20 @@ def interleave(r, programs):
 class Programs:
     """The steps of each session, for the tables of tables.py."""
 
-    def __init__(self, r, layout, with_ddl):
-        self.r, self.make = r, Statements(r, layout)
-        self.changes = Changes(r, layout) if with_ddl else None
+    def __init__(self, r, layout, with_ddl, of_18):
+        self.r, self.probed = r, ["item"] * 6 + ["shelf", "shelf", "part"]
+        if of_18:
+            self.make = version18.Statements18(r, layout)
+            self.changes = version18.Changes18(r, self.make) if with_ddl else None
+            self.probed += ["room"] * 5 + ["note"] * 2
+        else:
+            self.make = Statements(r, layout)
+            self.changes = Changes(r, layout) if with_ddl else None
+        weights = WEIGHTS | IN_BLOCK_WEIGHTS | (version18.WEIGHTS if of_18 else {})
         self.levels = r.choice(LEVEL_MIXES)
         # Each seed stresses a few features, so that they meet (swarm testing).
         self.weights = {name: weight * r.choice([.1, 1, 1, 6])
-                        for name, weight in (WEIGHTS | IN_BLOCK_WEIGHTS).items()}
+                        for name, weight in weights.items()}
 
     def unit(self, in_block, changes):
         if changes:
@@ -63,7 +74,7 @@ class Programs:
         elif self.changes and self.r.random() < .5:
             made = self.changes.use()
         else:
-            names = list(self.weights if in_block else WEIGHTS)
+            names = [n for n in self.weights if in_block or n not in IN_BLOCK_WEIGHTS]
             made = getattr(self.make, self.r.choices(
                 names, [self.weights[name] for name in names])[0])()
         return [made] if isinstance(made, str) else made
@@ -98,7 +109,7 @@ class Programs:
         return [Step(0, sql, self.make.is_unordered(sql)) for sql in statements]
 
     def probe(self):
-        table = self.r.choice(["item"] * 6 + ["shelf", "shelf", "part"])
+        table = self.r.choice(self.probed)
         mode = self.r.choice(ROW_MODES + ("update",) * 2)
         return Step(PROBE, f"select id from {table} for {mode} skip locked")
 
@@ -121,6 +132,9 @@ def schedule(seed, subject, oracle):
         programs = [draft.program() for _ in range(r.choice([2, 3, 3]))]
         return Schedule(draft.setup, (), tuple(interleave(r, programs)), drafted=True)
     with_ddl = family(seed) == "ddl"
-    layout = tables.layout(random.Random(f"tables {seed // BLOCK}"), with_ddl)
-    steps = tuple(Programs(r, layout, with_ddl).steps())
+    of_block, of_18 = random.Random(f"tables {seed // BLOCK}"), seed >= FIRST_OF_18
+    layout = tables.layout(of_block, with_ddl)
+    if of_18:
+        layout = version18.extend(of_block, layout, with_ddl)
+    steps = tuple(Programs(r, layout, with_ddl, of_18).steps())
     return Schedule(layout.setup, layout.rows, steps, "" if with_ddl else "alice")

@@ -16,12 +16,14 @@ LOOKUP = re.compile(
 PLAIN_INSERT = re.compile(r"insert into \w+ values (?!.* do update)")
 RELATION = re.compile(
     r"\b(?:from|update|into|join|table|truncate|on|references|copy|view) (?:only )?"
-    r"(?:\w+\.)?(?=(item|stocked|low|high|shelf|part|crate|audit|t\d+)\b)")
+    r"(?:\w+\.)?(?=(item|stocked|low|high|shelf|part|crate|audit|t\d+"
+    r"|room|booking|note|counter)\b)")
 WRITE = re.compile(r"insert|update \w+ set|delete|merge")
-FREES_KEY = re.compile(r"delete|set id =")
-BASES = {"stocked": "item", "low": "item", "high": "item"}
-CHILDREN = {"shelf": ["item", "part"], "item": ["part"]}
-KEYS = {"shelf": "id", "item": "id, code, shelf, n > 0", "part": "id, item"}
+FREES_KEY = re.compile(r"delete|set (id|valid) =")
+BASES = {"stocked": "item", "low": "item", "high": "item", "counter": "item"}
+CHILDREN = {"shelf": ["item", "part"], "item": ["part"], "room": ["booking"]}
+KEYS = {"shelf": "id", "item": "id, code, shelf, n > 0", "part": "id, item",
+        "room": "id, valid", "booking": "id, room, valid", "note": "id"}
 
 
 def relations(statements):

@@ -574,7 +574,8 @@ needs_block(const struct gw_portal *p, const struct sql_prepared *pr)
 	if (pr->triggers_run_sql || (pr->calls_routines && pr->indivisible))
 		return true;
 	if (pr->utility)
-		return has_term && p->st->stmt->kind == SQL_STMT_TRUNCATE;
+		return has_term && gw_utility_writes(p->st->stmt) &&
+		       gw_txn_suits_block(p->st->stmt);
 	return pr->writes &&
 	       (has_term || gw_audit_mark(s).delayed || pr->plan->products);
 }

@@ -275,6 +275,26 @@ def another_gateway_continues_after_a_crash_or_a_drain():
 
 
 @claim
+def a_schema_change_fails_once_its_term_has_ended():
+    """Dropping the extension ends the term before the launcher can cancel the run."""
+    for change in ("alter table tick add late int", "create index late on tick (at)",
+                   "alter table tick rename at to late"):
+        holder = connect()
+        holder.cursor().execute("begin; lock table tick")
+        job = every_second(change)
+        pid = running(job)
+        wait_for(lambda: one("select pg_blocking_pids(%s)", pid), 90, "the job waits")
+        holder.cursor().execute("drop extension pg_cron; commit")
+        holder.close()
+        wait_for(lambda: not rows("select from pg_stat_activity where pid = %s", pid),
+                 90, "the run ends")
+        rows("create extension pg_cron")
+        equal(rows("""select from pg_attribute where attname = 'late'
+                      union all select from pg_class where relname = 'late'"""), [],
+              change)
+
+
+@claim
 def a_dump_has_the_jobs_and_their_runs():
     job = one("select cron.schedule('named', '1 second', 'select')", user="alice")
     ended(job)

@@ -150,6 +150,15 @@ gw_txn_ddl_manner(const struct sql_stmt *stmt, bool alone)
 	return concurrently ? GW_DDL_CONCURRENT : GW_DDL_EXCLUSIVE;
 }
 
+bool
+gw_txn_suits_block(const struct sql_stmt *stmt)
+{
+	return !(stmt->kind == SQL_STMT_DEFINE &&
+		   stmt->u.define->kind == SQL_DEF_SUBSCRIPTION) &&
+	       !gw_txn_runs_alone(stmt) && !gw_txn_changes_cluster(stmt) &&
+	       gw_txn_ddl_manner(stmt, true) != GW_DDL_CONCURRENT;
+}
+
 static bool
 is_local_command(enum sql_alter_kind kind)
 {

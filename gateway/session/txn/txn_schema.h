@@ -15,6 +15,8 @@ struct gw_schema_mark {
 
 /* Whether the statement takes effect at once even in a block. */
 bool gw_txn_changes_cluster(const struct sql_stmt *stmt);
+/* Whether a command that stands alone may get a block around it. */
+bool gw_txn_suits_block(const struct sql_stmt *stmt);
 /* Whether it makes several changes, and so needs a block even if it is alone.
  */
 bool gw_txn_needs_block(const struct sql_stmt *stmt);

@@ -1,5 +1,6 @@
 #include "gateway/routine/as_owner.h"
 
+#include "gateway/session/audit.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/nested.h"
 #include "gateway/session/txn/txn_deferred.h"
@@ -41,6 +42,7 @@ struct err *
 gw_cascade_as(const struct sql_env *env, uint32_t owner,
     gw_owner_action *action, void *arg)
 {
+	TRY(gw_audit_action(gw_session_of(env->ex->arg), env->catalog, arg));
 	return run_as(env, owner, GW_IN_CASCADE, action, arg);
 }
 

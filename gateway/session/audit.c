@@ -3,19 +3,21 @@
 #include <ctype.h>
 
 #include "cluster/catalog_kind.h"
+#include "cluster/publication.h"
 #include "cluster/roles.h"
 #include "expr/func.h"
 #include "gateway/routine/event.h"
 #include "gateway/session/audit_line.h"
 #include "gateway/session/login.h"
+#include "gateway/session/txn/txn_schema.h"
 #include "gateway/settings/program_options.h"
 #include "gateway/settings/settings_base.h"
 #include "gateway/system/objects.h"
 #include "gateway/worker/options.h"
 #include "sql/access/need.h"
-#include "sql/ast/ast_define.h"
 #include "sql/ast/event_tag.h"
 #include "sql/bind/system.h"
+#include "sql/constraint/action.h"
 
 #define OF_QUERIES (GW_AUDIT_READ | GW_AUDIT_WRITE | GW_AUDIT_FUNCTION)
 #define OF_ROWS    (CL_SELECT | CL_INSERT | CL_UPDATE | CL_DELETE)
@@ -408,11 +410,7 @@ put_relations(struct gw_audited *x, const struct cl_catalog *c,
 static bool
 commits_by_itself(const struct sql_stmt *stmt)
 {
-	return stmt->kind == SQL_STMT_ALTER_TABLE ||
-	       (stmt->kind == SQL_STMT_DEFINE &&
-		   stmt->u.define->kind == SQL_DEF_SUBSCRIPTION) ||
-	       gw_txn_runs_alone(stmt) || gw_txn_changes_cluster(stmt) ||
-	       gw_txn_ddl_manner(stmt, true) == GW_DDL_CONCURRENT;
+	return stmt->kind == SQL_STMT_ALTER_TABLE || !gw_txn_suits_block(stmt);
 }
 
 bool
@@ -535,6 +533,85 @@ gw_audit_copy(struct gw_portal *p, const struct cl_table *t,
 	    put_relations(&x, p->env.catalog, need, line_of(need), false));
 }
 
+/* ---- actions of foreign keys ---- */
+
+static bool
+is_assigned(const struct sql_foreign_action *action, uint32_t column)
+{
+	const struct cl_foreign *f = action->key;
+
+	return action->on_update || !f->n_set ||
+	       cl_ids_have(f->set, f->n_set, column);
+}
+
+/* Makes the statement by which PostgreSQL runs the action, and its need. */
+static struct sql_need *
+describe_action(struct gw_audited *x, const struct cl_catalog *c,
+    const struct sql_foreign_action *action)
+{
+	const struct cl_foreign *f = action->key;
+	const struct cl_table *t = cl_catalog_table(c, f->table);
+	const enum cl_action what =
+	    action->on_update ? f->on_update : f->on_delete;
+	const bool deletes = what == CL_CASCADE && !action->on_update;
+	const uint32_t n_values =
+	    what == CL_CASCADE && !deletes ? f->n_columns : 0;
+	struct sql_need *need = sql_need_new(x->arena, c, CL_TABLE, t->id);
+	struct buf text, where;
+
+	buf_init(&text, x->arena);
+	buf_init(&where, x->arena);
+	need->privileges = deletes ? CL_DELETE : CL_UPDATE;
+	buf_printf(&text, "%s %s", deletes ? "DELETE FROM" : "UPDATE",
+	    t->partitioning.strategy ? "" : "ONLY ");
+	ex_quote_ident(&text, sql_schema_name(c, t->schema), true);
+	buf_u8(&text, '.');
+	ex_quote_ident(&text, t->name, true);
+	for (uint32_t i = 0, n_set = 0; i < f->n_columns; i++) {
+		const struct str name =
+		    cl_table_column_id(t, f->columns[i])->name;
+		const bool sets =
+		    !deletes && is_assigned(action, f->columns[i]);
+
+		sql_need_column(
+		    need, f->columns[i], CL_SELECT | (sets ? CL_UPDATE : 0));
+		buf_printf(&where, " %s $%u OPERATOR(pg_catalog.=) ",
+		    i ? "AND" : "WHERE", n_values + i + 1);
+		ex_quote_ident(&where, name, true);
+		if (!sets)
+			continue;
+		buf_str(&text, n_set++ ? STR(", ") : STR(" SET "));
+		ex_quote_ident(&text, name, true);
+		if (n_values)
+			buf_printf(&text, " = $%u", i + 1);
+		else
+			buf_printf(&text, " = %s",
+			    what == CL_SET_NULL ? "NULL" : "DEFAULT");
+	}
+	buf_str(&text, buf_view(&where));
+	x->text = buf_view(&text);
+	return need;
+}
+
+/* PostgreSQL runs that statement for each parent. Here one line stands for all
+ * parents of the running statement. */
+struct err *
+gw_audit_action(struct gw_session *s, const struct cl_catalog *c,
+    const struct sql_foreign_action *action)
+{
+	struct gw_portal *p = s->nesting.portal;
+	struct gw_audited x = {.session = s};
+	struct sql_need *need;
+
+	if (!p || !gw_audits_queries(s) ||
+	    !gw_audit_first_use(p, action->key->id, action->on_update))
+		return NULL;
+	x.arena = arena_new(p->arena, "audit");
+	need = describe_action(&x, c, action);
+	return finish(
+	    &x, p->arena, put_relations(&x, c, need, line_of(need), false));
+}
+
 /* ---- objects of commands ---- */
 
 static const char *
@@ -594,7 +671,7 @@ gw_audit_call(struct gw_session *s, struct arena *a, const struct cl_routine *r)
 	struct gw_audited x;
 
 	if (!(classes_of(s) & GW_AUDIT_FUNCTION) || !p ||
-	    !gw_audit_first_call(p, r->id))
+	    !gw_audit_first_use(p, r->id, false))
 		return NULL;
 	x = audited(p, arena_new(a, "audit"));
 	return finish(&x, a,

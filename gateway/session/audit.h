@@ -10,6 +10,7 @@
 #include "gateway/session/portal.h"
 
 struct gw_journal;
+struct sql_foreign_action;
 
 /* The portal has its privileges and parameters, and has not yet had any effect.
  */
@@ -25,6 +26,9 @@ struct err *gw_audit_query(
 /* COPY FROM is about to fill these columns. */
 struct err *gw_audit_copy(struct gw_portal *p, const struct cl_table *t,
     const uint32_t *columns, uint32_t n);
+/* The running statement is about to act on the children of a foreign key. */
+struct err *gw_audit_action(struct gw_session *s, const struct cl_catalog *c,
+    const struct sql_foreign_action *action);
 /* A routine is about to run, other than as a trigger. */
 struct err *gw_audit_call(
     struct gw_session *s, struct arena *a, const struct cl_routine *r);

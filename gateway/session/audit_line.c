@@ -74,11 +74,11 @@ begin_statement(struct gw_session *s)
 	return st;
 }
 
-/* Routine 0 has the portal's substatement number. A new entry is 0. */
+/* Object 0 has the portal's substatement number. A new entry is 0. */
 static uint64_t *
-entry_of(struct gw_audit_state *st, const struct gw_portal *p, uint32_t routine)
+entry_of(struct gw_audit_state *st, const struct gw_portal *p, uint64_t object)
 {
-	const uint64_t key[] = {p ? p->run->number : 0, routine};
+	const uint64_t key[] = {p->run->number, object};
 	uint64_t *entry = map_get(st->portals, str_of(key, sizeof key));
 
 	if (entry)
@@ -93,9 +93,10 @@ entry_of(struct gw_audit_state *st, const struct gw_portal *p, uint32_t routine)
 }
 
 bool
-gw_audit_first_call(const struct gw_portal *p, uint32_t routine)
+gw_audit_first_use(const struct gw_portal *p, uint32_t id, bool on_update)
 {
-	return !(*entry_of(begin_statement(p->session), p, routine))++;
+	return !(*entry_of(
+	    begin_statement(p->session), p, (uint64_t)id << 1 | on_update))++;
 }
 
 /* ---- the server's log ---- */
@@ -414,9 +415,12 @@ format(struct gw_audited *x, struct gw_audit_line l, struct delayed *out)
 	struct buf *b = &out->message;
 
 	if (first) {
-		uint64_t *number = entry_of(st, x->portal, 0);
+		uint64_t *number =
+		    x->portal ? entry_of(st, x->portal, 0) : &x->number;
 
-		x->number = *number = *number ? *number : ++st->substatements;
+		if (!*number)
+			*number = ++st->substatements;
+		x->number = *number;
 		TRY(describe(x));
 	}
 	buf_printf(b, "AUDIT: %s,%" PRIu64 ",%" PRIu64 ",",

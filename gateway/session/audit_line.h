@@ -13,7 +13,7 @@ struct gw_audited {
 	struct gw_session *session;
 	struct arena *arena; /* of errors, and of the texts below */
 	/* The portal whose substatement number and text the lines have; NULL
-	 * for a replication command. */
+	 * for a replication command or a foreign key's action. */
 	const struct gw_portal *portal;
 	struct str text;
 	const struct gw_portal *bound; /* has the parameters; may be NULL */
@@ -32,8 +32,9 @@ struct gw_audit_line {
 };
 
 struct err *gw_audit_write(struct gw_audited *x, struct gw_audit_line line);
-/* Returns true once for each routine that the portal calls. */
-bool gw_audit_first_call(const struct gw_portal *p, uint32_t routine);
+/* Returns true once for each routine that the portal calls, and for each action
+ * of a foreign key that it takes. `id` is that of the routine or key. */
+bool gw_audit_first_use(const struct gw_portal *p, uint32_t id, bool on_update);
 
 /* The session's lines so far. */
 struct gw_audit_mark {

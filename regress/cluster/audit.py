@@ -145,6 +145,40 @@ def an_object_line_follows_the_grants_of_the_role():
 
 
 @claim
+def the_actions_of_foreign_keys_are_substatements():
+    admin("""create table desk (id int primary key, staff int references staff
+            on update cascade on delete cascade);
+        create table lamp (id int, desk int references desk on delete set null)
+            partition by list (id);
+        create table lamps partition of lamp default;
+        insert into desk select g, g % 8 + 1 from generate_series(1, 3000) g;
+        insert into lamp select id, id from desk;
+        grant delete on desk to auditor; grant update (desk) on lamp to auditor""")
+    where = " WHERE $%d OPERATOR(pg_catalog.=) "
+    session = Session(log="write", log_relation="on")
+    equal([line[2:8] for line in session("delete from staff where id < 4")], [
+        ["1", "WRITE", "DELETE", "TABLE", "public.staff",
+         "delete from staff where id < 4"],
+        ["2", "WRITE", "DELETE", "TABLE", "public.desk",
+         'DELETE FROM ONLY "public"."desk"' + where % 1 + '"staff"'],
+        ["3", "WRITE", "UPDATE", "TABLE", "public.lamp",
+         'UPDATE "public"."lamp" SET "desk" = NULL' + where % 1 + '"desk"']])
+    equal(session("update staff set id = 40 where id = 4")[1][7],
+          'UPDATE ONLY "public"."desk" SET "staff" = $1' + where % 2 + '"staff"')
+    for sql in ("update staff set id = id where id = 5",
+                "delete from staff where id = 0"):
+        equal(len(session(sql)), 1, sql)
+    watched = Session(role="auditor")
+    equal(watched.brief("update staff set id = 50 where id = 5"), [])
+    for atomicity, key in ("on", 6), ("off", 7):
+        watched("set skaidb.statement_atomicity = " + atomicity)
+        equal(watched.brief(f"delete from staff where id = {key}"),
+              ["OBJECT WRITE DELETE TABLE public.desk",
+               "OBJECT WRITE UPDATE TABLE public.lamp"])
+    admin("drop table lamp, desk")
+
+
+@claim
 def the_fields_follow_their_settings():
     s = Session(log="read, write", log_parameter="on", log_rows="on", log_relation="on",
                 log_statement_once="on", log_parameter_max_size=5)

@@ -726,7 +726,7 @@ tie_ahead(struct sql_exec *x, struct sql_tie *t, struct sql_edit *const *es,
 	page.arena = arena_new(x->arena, "page");
 	page_begin(&page);
 	e = sql_as_child_owner(
-	    x, t, ahead_ev, &(struct ahead){x, t, &page, es, n});
+	    x, t, false, ahead_ev, &(struct ahead){x, t, &page, es, n});
 	if (!e)
 		e = sql_cascade_ahead(x, t->k->child, page.es, page.n);
 	arena_free(page.arena);

@@ -8,6 +8,7 @@
  * keys that go. */
 #include "base/order.h"
 #include "cluster/oid.h"
+#include "sql/constraint/action.h"
 #include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/exec/constraint/ties_int.h"
@@ -309,16 +310,27 @@ defer_keys(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	return NULL;
 }
 
+static struct err *
+run_action_ev(void *arg)
+{
+	const struct sql_foreign_action *a = arg;
+
+	return a->run(a->arg);
+}
+
 /* A partition inherits code from the table that declares the key, so the owner
  * of that table counts. */
 struct err *
-sql_as_child_owner(struct sql_exec *x, const struct sql_tie *t,
+sql_as_child_owner(struct sql_exec *x, const struct sql_tie *t, bool on_update,
     struct err *(*action)(void *arg), void *arg)
 {
-	uint32_t owner = sql_declaring_table(x->env->catalog, t->k)->owner;
+	struct sql_foreign_action a = {
+	    sql_foreign_declared(x->env->catalog, t->k->f), on_update, action,
+	    arg};
+	uint32_t owner = cl_catalog_table(x->env->catalog, a.key->table)->owner;
 
 	return x->env->cascade_as
-		   ? x->env->cascade_as(x->env, owner, action, arg)
+		   ? x->env->cascade_as(x->env, owner, run_action_ev, &a)
 		   : action(arg);
 }
 
@@ -364,8 +376,8 @@ follow(struct sql_exec *x, const struct sql_gone *g, uint32_t n)
 	case CL_SET_DEFAULT:
 	case CL_CASCADE:
 	case CL_SET_NULL:
-		return sql_as_child_owner(
-		    x, g->tie, action_ev, &(struct action){x, g, n});
+		return sql_as_child_owner(x, g->tie, g->next != NULL, action_ev,
+		    &(struct action){x, g, n});
 	}
 	UNREACHABLE();
 }

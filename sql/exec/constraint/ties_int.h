@@ -120,7 +120,7 @@ sql_acts(const struct cl_foreign *f)
 /* An action runs the child's defaults, checks and BEFORE triggers, which must
  * not get the privileges of the role that changes the parent. */
 struct err *sql_as_child_owner(struct sql_exec *x, const struct sql_tie *t,
-    struct err *(*action)(void *arg), void *arg);
+    bool on_update, struct err *(*action)(void *arg), void *arg);
 
 /* ---- exec_foreign.c ---- */
 /* Queues a check of the foreign key for COMMIT. */

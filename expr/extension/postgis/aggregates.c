@@ -162,6 +162,15 @@ const struct ex_agg ex_geo_aggregates[] = {
 	GEOMETRY),
     EX_PARTITIONWISE(2201905, "postgis.st_clusterdbscan", ex_geo_dbscan,
 	EX_INT4, GEOMETRY, FLOAT8, EX_INT4),
+    AGG(2203900, "postgis.st_asmvt", ex_geo_mvt, 0, EX_BYTEA, EX_ANYELEMENT),
+    AGG(2203901, "postgis.st_asmvt", ex_geo_mvt, 0, EX_BYTEA, EX_ANYELEMENT,
+	EX_TEXT),
+    AGG(2203902, "postgis.st_asmvt", ex_geo_mvt, 0, EX_BYTEA, EX_ANYELEMENT,
+	EX_TEXT, EX_INT4),
+    AGG(2203903, "postgis.st_asmvt", ex_geo_mvt, 0, EX_BYTEA, EX_ANYELEMENT,
+	EX_TEXT, EX_INT4, EX_TEXT),
+    AGG(2203904, "postgis.st_asmvt", ex_geo_mvt, 0, EX_BYTEA, EX_ANYELEMENT,
+	EX_TEXT, EX_INT4, EX_TEXT, EX_TEXT),
 };
 _Static_assert(
     sizeof ex_geo_aggregates == GEO_AGGREGATES * sizeof *ex_geo_aggregates,

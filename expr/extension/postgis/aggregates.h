@@ -5,10 +5,12 @@
 #include "expr/agg/partitionwise.h"
 
 /* The descriptor needs the length of the table as a constant. */
-#define GEO_AGGREGATES 9
+#define GEO_AGGREGATES 14
 extern const struct ex_agg ex_geo_aggregates[];
 
 /* ST_ClusterDBSCAN (dbscan.c). */
 extern const struct ex_partitionwise ex_geo_dbscan;
+/* ST_AsMVT (mvt.c). */
+extern const struct ex_agg_ops ex_geo_mvt;
 
 #endif

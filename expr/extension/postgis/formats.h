@@ -14,6 +14,9 @@
 /* Appends the shortest decimal that reads back as d, rounded half to even to at
  * most `decimals` places. Very large and very small numbers get an exponent. */
 void ex_geo_put_number(struct buf *b, double d, int64_t decimals);
+/* Appends x and y, and z if `with_z`. */
+void ex_geo_put_point(struct buf *b, const struct geo_point *p, bool with_z,
+    char separator, int64_t decimals);
 /* Takes a decimal number without a plus sign off the start of *s. */
 bool ex_geo_take_number(struct arena *a, struct str *s, double *out);
 
@@ -46,6 +49,11 @@ enum geo_wkb_option {
 /* Takes a geometry or geography, and allocates only the output. */
 void ex_geo_write_wkb(struct buf *b, struct val v, unsigned options);
 
+/* ---- geojson.c ---- */
+
+struct err *ex_geo_read_geojson(struct arena *a, struct str text,
+    int32_t default_srid, struct geo **out) MUST_USE;
+
 /* ---- types.c ---- */
 
 /* Reads any text form of the type geometry. */
@@ -67,6 +75,14 @@ ex_geo_too_deep(struct arena *a)
 {
 	return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
 	    "geometry is nested deeper than %u levels", GEO_DEPTH_MAX);
+}
+
+static inline struct err *
+ex_geo_not_in_format(struct arena *a, const char *format, enum geo_kind kind)
+{
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "writing a %s as %s is not supported", ex_geo_kind_name(kind),
+	    format);
 }
 
 #endif

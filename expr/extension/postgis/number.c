@@ -144,6 +144,19 @@ ex_geo_put_number(struct buf *b, double d, int64_t decimals)
 		ex_out(b, &ex_env_default, val_double(EX_FLOAT8, d));
 }
 
+void
+ex_geo_put_point(struct buf *b, const struct geo_point *p, bool with_z,
+    char separator, int64_t decimals)
+{
+	ex_geo_put_number(b, p->x, decimals);
+	buf_u8(b, (uint8_t)separator);
+	ex_geo_put_number(b, p->y, decimals);
+	if (with_z) {
+		buf_u8(b, (uint8_t)separator);
+		ex_geo_put_number(b, p->z, decimals);
+	}
+}
+
 /* The nearest double. The quotient has more bits than a double, and its last
  * bit records a remainder, so one rounding is exact. */
 static double

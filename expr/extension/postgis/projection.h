@@ -5,6 +5,7 @@
 #include "base/str.h"
 #include "expr/extension/postgis/geom.h"
 #include "expr/extension/postgis/reference_system.h"
+#include "expr/val.h"
 
 /* A recipe says which transformation is meant. The child keeps the most recent
  * transformations by their recipes. */
@@ -18,5 +19,9 @@ struct str ex_geo_recipe_of_pipeline(
  * that is invalid or names a file outside PROJ's own data. */
 struct err *ex_geo_reproject(
     struct arena *a, struct str recipe, struct geo *g) MUST_USE;
+
+/* ST_Transform of a geometry to an SRID. It can wait for spatial_ref_sys. */
+struct err *ex_geo_transform(
+    struct arena *a, struct val v, int32_t to, struct val *out) MUST_USE;
 
 #endif

@@ -2,6 +2,7 @@
  * spatial_ref_sys, and nodes can evaluate it. */
 #include "expr/extension/postgis/geodetic.h"
 #include "expr/extension/postgis/projection.h"
+#include "expr/extension/postgis/system_name.h"
 #include "expr/extension/postgis/typmod.h"
 
 #define FN_TO_SRID      2203500u
@@ -58,24 +59,15 @@ is_built_in(int64_t srid)
 	return srid == GEO_SRID_WGS84 || srid == GEO_SRID_WEB_MERCATOR;
 }
 
-/* The SRID that the type modifier promises; 0 if there is none. */
-static int32_t
-declared_srid(const struct expr *e)
-{
-	return e->node == EX_COLUMN && e->typmod > 0
-		   ? ex_geo_typmod_parts(e->typmod).srid
-		   : 0;
-}
-
 bool
 ex_geo_call_reads_systems(const struct expr *e)
 {
 	if (e->node != EX_CALL || e->u.func->id < FN_TO_SRID ||
 	    e->u.func->id > FN_TEXT_TO_SRID)
-		return false;
+		return ex_geo_writer_reads_systems(e);
 	return e->u.func->id != FN_TO_SRID || e->args[1]->node != EX_CONST ||
 	       e->args[1]->u.con.null || !is_built_in(e->args[1]->u.con.u.i) ||
-	       !is_built_in(declared_srid(e->args[0]));
+	       !is_built_in(ex_geo_declared_srid(e->args[0]));
 }
 
 static struct err *
@@ -104,15 +96,14 @@ recipe_for(struct arena *a, int32_t from, int32_t to, struct str *out)
 	return NULL;
 }
 
-BODY(to_srid)
+struct err *
+ex_geo_transform(struct arena *a, struct val v, int32_t to, struct val *out)
 {
-	struct arena *a = ctx->arena;
-	int32_t from = ex_geo_head(args[0]).srid, to = (int32_t)args[1].u.i;
+	int32_t from = ex_geo_head(v).srid;
 	bool is_invalid = false;
 	struct str recipe;
 	struct geo *g;
 
-	UNUSED(n);
 	if (to == 0)
 		return GEO_INVALID(
 		    a, "ST_Transform: 0 is an invalid target SRID");
@@ -120,14 +111,14 @@ BODY(to_srid)
 		return GEO_INVALID(
 		    a, "ST_Transform: Input geometry has unknown (0) SRID");
 	if (from == to) {
-		*out = args[0];
+		*out = v;
 		return NULL;
 	}
 	if (!is_built_in(from) || !is_built_in(to)) {
 		TRY(recipe_for(a, from, to, &recipe));
-		return apply(a, recipe, args[0], to, out);
+		return apply(a, recipe, v, to, out);
 	}
-	g = ex_geo_decode(a, args[0]);
+	g = ex_geo_decode(a, v);
 	ex_geo_each_leaf(g,
 	    to == GEO_SRID_WEB_MERCATOR ? to_mercator : from_mercator,
 	    &is_invalid);
@@ -135,6 +126,12 @@ BODY(to_srid)
 		return GEO_INVALID(a, "transform: Invalid coordinate");
 	g->srid = to;
 	return ex_geo_encode(a, g, out);
+}
+
+BODY(to_srid)
+{
+	UNUSED(n);
+	return ex_geo_transform(ctx->arena, args[0], (int32_t)args[1].u.i, out);
 }
 
 static struct err *

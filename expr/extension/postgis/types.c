@@ -13,6 +13,8 @@ ex_geo_read_text(struct arena *a, struct str text, struct geo **out)
 	struct str rest = text;
 	int32_t srid = 0;
 
+	if (str_has_prefix(text, STR("{")))
+		return ex_geo_read_geojson(a, text, 0, out);
 	ex_geo_take_srid(&rest, &srid);
 	if (!str_has_prefix(rest, STR("0")))
 		return ex_geo_read_wkt(a, text, out);

@@ -3,6 +3,7 @@
 #include "expr/extension/postgis/typmod.h"
 
 #include "expr/array/array.h"
+#include "expr/extension/postgis/ellipsoid.h"
 #include "expr/extension/postgis/formats.h"
 #include "expr/extension/postgis/geography.h"
 #include "expr/extension/postgis/postgis.h"
@@ -32,6 +33,14 @@ ex_geo_typmod_parts(int32_t typmod)
 
 	return (struct geo_typmod){kind < GEO_KINDS ? kind : GEO_KINDS,
 	    typmod & HAS_Z, typmod & HAS_M, (srid ^ SRID_SIGN) - SRID_SIGN};
+}
+
+int32_t
+ex_geo_declared_srid(const struct expr *e)
+{
+	return e->node == EX_COLUMN && e->typmod > 0
+		   ? ex_geo_typmod_parts(e->typmod).srid
+		   : 0;
 }
 
 /* "PointZ" */
@@ -108,11 +117,26 @@ ex_geo_geometry_typmod_in(
 	return typmod_in(a, args, n, 0, out);
 }
 
+static bool
+is_built_in(int32_t srid)
+{
+	for (size_t i = 0; i < ex_geo_n_system_ranges; i++)
+		if (srid <= ex_geo_system_ranges[i].last)
+			return srid >= ex_geo_system_ranges[i].first;
+	return false;
+}
+
 struct err *
 ex_geo_geography_typmod_in(
     struct arena *a, const int32_t *args, size_t n, int32_t *out)
 {
-	return typmod_in(a, args, n, GEO_SRID_WGS84, out);
+	int32_t srid;
+
+	TRY(typmod_in(a, args, n, GEO_SRID_WGS84, out));
+	/* The binder must not wait for a user's system; each value is checked.
+	 */
+	srid = ex_geo_typmod_parts(*out).srid;
+	return is_built_in(srid) ? ex_geo_need_geographic(a, srid) : NULL;
 }
 
 static char *

@@ -20,6 +20,9 @@ struct geo_typmod {
 
 /* Takes a modifier that is not negative. An invalid kind becomes GEO_KINDS. */
 struct geo_typmod ex_geo_typmod_parts(int32_t typmod);
+/* The SRID that the type modifier of a column promises; 0 if there is none. */
+struct expr;
+int32_t ex_geo_declared_srid(const struct expr *e);
 
 /* The entries of struct ex_type. */
 struct err *ex_geo_geometry_typmod_in(

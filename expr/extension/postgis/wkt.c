@@ -353,13 +353,7 @@ static void
 write_point(const struct writer *w, const struct geo_point *p)
 {
 	guard_poll();
-	ex_geo_put_number(w->b, p->x, w->decimals);
-	buf_u8(w->b, ' ');
-	ex_geo_put_number(w->b, p->y, w->decimals);
-	if (w->root->has_z) {
-		buf_u8(w->b, ' ');
-		ex_geo_put_number(w->b, p->z, w->decimals);
-	}
+	ex_geo_put_point(w->b, p, w->root->has_z, ' ', w->decimals);
 	if (w->root->has_m) {
 		buf_u8(w->b, ' ');
 		ex_geo_put_number(w->b, p->m, w->decimals);

@@ -222,6 +222,9 @@ static const struct {
     {2129, "text:ab", STR("\1\1ab")},
     {2129, "text:NULL", STR("\1\0")},
     {2517, "bool:t", STR("\1\0\1")},
+    {2201901, "unknown:SRID=5;POINT(2 0 -2)",
+	STR("\1\1\0\0\0\0\0\0\0\100\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\100"
+	    "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\300\0\0\0\0\0\0\0\300\5")},
 };
 #define N_GOLDEN (sizeof golden / sizeof *golden)
 
@@ -230,8 +233,9 @@ partial_states_keep_their_format(void)
 {
 	for (size_t i = 0; i < N_GOLDEN; i++) {
 		struct ex_agg_ctx c = context(ex_agg(golden[i].id));
-		struct val v =
-		    value_as(golden[i].value, calc_arg(golden[i].value)->type);
+		uint32_t type = calc_arg(golden[i].value)->type;
+		struct val v = value_as(golden[i].value,
+		    type == EX_UNKNOWN ? c.agg->args[0] : type);
 
 		CHECK(str_eq(encoded(&c, &v), golden[i].bytes));
 	}

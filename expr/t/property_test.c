@@ -21,7 +21,10 @@ static const char *const edges[] = {"", " ", "a", "a.b", "\xc3\x9f\xc4\xb0",
     "(1,2,3)", "<(1e308,1e308),1e308>", "<(0,0),0>", "((0,0),(1,1),(1e-300,0))",
     "0.0.0.0/0", "::1", "ff:ff:ff:ff:ff:ff", "FFFFFFFF/FFFFFFFF",
     "ffffffff-ffff-ffff-ffff-ffffffffffff", "a=>NULL", "a:16383A b",
-    "!a <-> b:*", "english", "{}/1", "{1:3e38}/1000000000"};
+    "!a <-> b:*", "english", "{}/1", "{1:3e38}/1000000000", "POINT EMPTY",
+    "POINT(1 2)", "LINESTRING(-1e308 0 1 2,1e308 NaN 3 4)",
+    "GEOMETRYCOLLECTION(POLYGON EMPTY,CIRCULARSTRING(0 0,1 1,0 0))",
+    "BOX(0 0,1e308 1)", "BOX3D(0 0 0,1 1 1e308)"};
 #define N_EDGES (sizeof edges / sizeof *edges)
 
 /* What the polymorphic types stand for. */

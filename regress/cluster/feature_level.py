@@ -356,7 +356,8 @@ def rules_and_the_forms_of_version_18_need_level_12():
 
 @claim
 def an_aggregate_with_more_than_three_arguments_needs_level_12():
-    four = "create aggregate total(int, int, int, int) (sfunc = step, stype = int, initcond = 0)"
+    four = ("create aggregate total(int, int, int, int) "
+            "(sfunc = step, stype = int, initcond = 0)")
     with Cluster(1, 1, level=11) as cluster:
         cluster.query("create function step(int, int, int, int, int) returns int "
                       "return $1 + $2 + $3 + $4 + $5")
@@ -367,7 +368,8 @@ def an_aggregate_with_more_than_three_arguments_needs_level_12():
         wait_for(lambda: not cluster.refusal("alter cluster set feature level 12"), 60,
                  "the feature level is raised")
         cluster.query(four)
-        equal(cluster.query("select total(i, i, i, 1) from generate_series(1, 3) i"), [(21,)])
+        equal(cluster.query("select total(i, i, i, 1) from generate_series(1, 3) i"),
+              [(21,)])
 
 
 @claim

@@ -7,8 +7,8 @@
 
 /* ---- extents ---- */
 
-/* A partial state is empty, or the bounds in the order of a box3d as doubles,
- * and the SRID as a varint. */
+/* A partial state is the byte 0, or the byte 1, the bounds in the order of a
+ * box3d as doubles, and the SRID as a varint. */
 struct extent {
 	bool any;
 	struct geo_box3d box;
@@ -62,6 +62,7 @@ AGG_ENCODE(extent_encode)
 	    e->box.xy.ymax, e->box.zmin, e->box.zmax};
 
 	UNUSED(c);
+	buf_u8(b, e->any);
 	if (!e->any)
 		return NULL;
 	for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)
@@ -77,7 +78,7 @@ AGG_COMBINE(extent_combine)
 	    &box.xy.ymax, &box.zmin, &box.zmax};
 
 	UNUSED(c);
-	if (!in->left)
+	if (!cur_at_most(in, 1))
 		return NULL;
 	for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)
 		*bounds[i] = cur_double(in);
@@ -104,9 +105,20 @@ static const struct ex_agg_ops extent = {sizeof(struct extent), .strict = 1,
 
 /* ---- aggregates that need all their values ---- */
 
+struct err *
+ex_geo_gather(const struct ex_agg_ctx *c, struct geo_gathered *s, struct val v)
+{
+	struct err *e;
+
+	s->values =
+	    arena_more(c->keep, s->values, s->n, &s->room, sizeof *s->values);
+	s->values[s->n++] = val_copy(c->keep, v);
+	e = arena_check(c->keep);
+	return e ? err_copy(c->ex.arena, e) : NULL;
+}
+
 struct gathered {
-	struct val *values;
-	uint32_t n, room;
+	struct geo_gathered all;
 	double grid_size; /* of a union; 0 for full precision */
 };
 
@@ -115,16 +127,11 @@ enum { COLLECT, MAKE_LINE, UNION, UNION_ON_GRID, POLYGONIZE };
 AGG_ADD(gather)
 {
 	struct gathered *s = state;
-	struct err *e;
 
-	s->values =
-	    arena_more(c->keep, s->values, s->n, &s->room, sizeof *s->values);
-	s->values[s->n++] = val_copy(c->keep, args[0]);
 	if (c->agg->variant == UNION_ON_GRID && !args[1].null &&
 	    args[1].u.d > 0)
 		s->grid_size = args[1].u.d;
-	e = arena_check(c->keep);
-	return e ? err_copy(c->ex.arena, e) : NULL;
+	return ex_geo_gather(c, &s->all, args[0]);
 }
 
 AGG_FINISH(finish_gathered)
@@ -134,13 +141,13 @@ AGG_FINISH(finish_gathered)
 
 	switch (c->agg->variant) {
 	case COLLECT:
-		return ex_geo_collect(a, s->values, s->n, out);
+		return ex_geo_collect(a, s->all.values, s->all.n, out);
 	case MAKE_LINE:
-		return ex_geo_make_line(a, s->values, s->n, out);
+		return ex_geo_make_line(a, s->all.values, s->all.n, out);
 	case POLYGONIZE:
-		return ex_geo_polygonize(a, s->values, s->n, out);
+		return ex_geo_polygonize(a, s->all.values, s->all.n, out);
 	default:
-		return ex_geo_union_all(a, s->values, s->n,
+		return ex_geo_union_all(a, s->all.values, s->all.n,
 		    s->grid_size > 0 ? s->grid_size : -1, out);
 	}
 }

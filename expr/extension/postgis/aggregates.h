@@ -8,6 +8,15 @@
 #define GEO_AGGREGATES 14
 extern const struct ex_agg ex_geo_aggregates[];
 
+/* The values that an aggregate has received. */
+struct geo_gathered {
+	struct val *values;
+	uint32_t n, room;
+};
+/* Appends a copy of v. Fails if the state exceeds its memory. */
+struct err *ex_geo_gather(
+    const struct ex_agg_ctx *c, struct geo_gathered *s, struct val v) MUST_USE;
+
 /* ST_ClusterDBSCAN (dbscan.c). */
 extern const struct ex_partitionwise ex_geo_dbscan;
 /* ST_AsMVT (mvt.c). */

@@ -284,11 +284,12 @@ static const struct ex_func funcs[] = {
     EX_TYPE_IO("postgis.box3d_", EX_BOX3D),
     FN_SAFE(2200100, "postgis.box2d", to_box, EX_BOX2D, EX_GEOMETRY),
     FN_SAFE(2200101, "postgis.box3d", to_box, EX_BOX3D, EX_GEOMETRY),
-    FN_SAFE(2200102, "postgis.box", to_box, EX_BOX, EX_GEOMETRY),
+    FN_IS(EX_INFALLIBLE, 2200102, "postgis.box", to_box, EX_BOX, EX_GEOMETRY),
     FN_SAFE(2200103, "postgis.box2d", to_box, EX_BOX2D, EX_BOX3D),
     FN_SAFE(2200104, "postgis.box3d", to_box, EX_BOX3D, EX_BOX2D),
     FN_SAFE(2200105, "postgis.box", to_box, EX_BOX, EX_BOX3D),
-    FN_SAFE(2200106, "postgis.box3dtobox", to_box, EX_BOX, EX_BOX3D),
+    FN_IS(
+	EX_INFALLIBLE, 2200106, "postgis.box3dtobox", to_box, EX_BOX, EX_BOX3D),
     FN_SAFE(2200107, "postgis.geometry", to_geometry, EX_GEOMETRY, EX_BOX2D),
     FN_SAFE(2200108, "postgis.geometry", to_geometry, EX_GEOMETRY, EX_BOX3D),
 };

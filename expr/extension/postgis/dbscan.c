@@ -11,8 +11,7 @@
 #define NONE UINT32_MAX
 
 struct input {
-	struct val *values;
-	uint32_t n, room;
+	struct geo_gathered all;
 	double eps; /* these two are those of the first row */
 	int64_t minpoints;
 };
@@ -36,9 +35,8 @@ struct clustering {
 AGG_ADD(add)
 {
 	struct input *in = state;
-	struct err *e;
 
-	if (in->n == 0) {
+	if (in->all.n == 0) {
 		if (args[1].null || args[1].u.d < 0 || args[2].null ||
 		    args[2].u.i < 0)
 			return GEO_INVALID(c->ex.arena,
@@ -49,11 +47,7 @@ AGG_ADD(add)
 	if (!args[0].null && ex_geo_head(args[0]).kind >= GEO_COLLECTION)
 		TRY(ex_geo_need_linear(c->ex.arena,
 		    ex_geo_decode(c->ex.arena, args[0]), "ST_ClusterDBSCAN"));
-	in->values = arena_more(
-	    c->keep, in->values, in->n, &in->room, sizeof *in->values);
-	in->values[in->n++] = val_copy(c->keep, args[0]);
-	e = arena_check(c->keep);
-	return e ? err_copy(c->ex.arena, e) : NULL;
+	return ex_geo_gather(c, &in->all, args[0]);
 }
 
 static struct geo_outline *
@@ -61,7 +55,7 @@ outline_at(struct clustering *c, uint32_t i)
 {
 	if (!c->rows[i].outline)
 		c->rows[i].outline = ex_geo_outline(
-		    c->arena, ex_geo_decode(c->arena, c->in->values[i]));
+		    c->arena, ex_geo_decode(c->arena, c->in->all.values[i]));
 	return c->rows[i].outline;
 }
 
@@ -116,11 +110,11 @@ join_neighbour(struct geo_bvh_search *pairs, uint32_t i, uint32_t j)
 static const struct geo_bvh *
 read_rows(struct clustering *c)
 {
-	struct geo_bvh *leaves = NEW_N(c->arena, struct geo_bvh, c->in->n);
+	struct geo_bvh *leaves = NEW_N(c->arena, struct geo_bvh, c->in->all.n);
 	uint32_t n = 0;
 
-	for (uint32_t i = 0; i < c->in->n; i++, guard_poll()) {
-		struct val v = c->in->values[i];
+	for (uint32_t i = 0; i < c->in->all.n; i++, guard_poll()) {
+		struct val v = c->in->all.values[i];
 		struct geo_head h = v.null ? (struct geo_head){.has_box = false}
 					   : ex_geo_head(v);
 
@@ -138,7 +132,7 @@ find_clusters(struct clustering *c)
 	const struct geo_bvh *tree = read_rows(c);
 
 	c->pairs.visit = count_neighbour;
-	for (uint32_t i = 0; i < c->in->n; i++, guard_poll()) {
+	for (uint32_t i = 0; i < c->in->all.n; i++, guard_poll()) {
 		c->missing = c->in->minpoints - 1;
 		c->pairs.done = c->missing <= 0;
 		if (c->rows[i].has_box)
@@ -148,7 +142,7 @@ find_clusters(struct clustering *c)
 	}
 	c->pairs.visit = join_neighbour;
 	c->pairs.done = false;
-	for (uint32_t i = 0; i < c->in->n; i++, guard_poll())
+	for (uint32_t i = 0; i < c->in->all.n; i++, guard_poll())
 		if (c->rows[i].is_core && c->rows[i].has_box)
 			ex_geo_bvh_search(&c->pairs, &c->rows[i].leaf, tree);
 }
@@ -159,20 +153,20 @@ AGG_FINISH(finish)
 	struct arena *a = c->ex.arena;
 	const struct input *in = state;
 	struct clustering all = {
-	    {.bound = in->eps}, a, in, NEW_N(a, struct row, in->n), 0};
+	    {.bound = in->eps}, a, in, NEW_N(a, struct row, in->all.n), 0};
 	struct ex_array_builder numbers;
 	uint32_t n_clusters = 0;
 
 	find_clusters(&all);
 	ex_array_begin(&numbers, a, EX_INT4);
-	for (uint32_t i = 0; i < in->n; i++, guard_poll()) {
+	for (uint32_t i = 0; i < in->all.n; i++, guard_poll()) {
 		struct row *root = all.rows[i].parent == NONE
 				       ? NULL
 				       : &all.rows[root_of(all.rows, i)];
 
 		if (root && root->number == NONE)
 			root->number = n_clusters++;
-		TRY(ex_array_add(&numbers, root && !in->values[i].null
+		TRY(ex_array_add(&numbers, root && !in->all.values[i].null
 					       ? val_int(EX_INT4, root->number)
 					       : val_null(EX_INT4)));
 	}

@@ -145,19 +145,21 @@ BOUND(z_min, <, zmin, zmax)
 BOUND(z_max, >, zmin, zmax)
 
 static const struct ex_func funcs[] = {
-    {GEO_FN(EX_SAFE, 2201500, "st_envelope", envelope, GEOMETRY, GEOMETRY)},
-    {GEO_FN(EX_SAFE, 2201501, "st_expand", expand, GEOMETRY, GEOMETRY, FLOAT8)},
-    {GEO_FN(EX_SAFE, 2201502, "st_expand", expand, GEOMETRY, GEOMETRY, FLOAT8,
-	 FLOAT8, FLOAT8, FLOAT8),
-	FN_NAMES("geom", "dx", "dy", "dz", "dm"), FN_DEFAULTS("0", "0")},
     {GEO_FN(
-	EX_SAFE, 2201503, "st_expand", expand_box, EX_BOX2D, EX_BOX2D, FLOAT8)},
-    {GEO_FN(EX_SAFE, 2201504, "st_expand", expand_box, EX_BOX2D, EX_BOX2D,
+	EX_INFALLIBLE, 2201500, "st_envelope", envelope, GEOMETRY, GEOMETRY)},
+    {GEO_FN(EX_INFALLIBLE, 2201501, "st_expand", expand, GEOMETRY, GEOMETRY,
+	FLOAT8)},
+    {GEO_FN(EX_INFALLIBLE, 2201502, "st_expand", expand, GEOMETRY, GEOMETRY,
+	 FLOAT8, FLOAT8, FLOAT8, FLOAT8),
+	FN_NAMES("geom", "dx", "dy", "dz", "dm"), FN_DEFAULTS("0", "0")},
+    {GEO_FN(EX_INFALLIBLE, 2201503, "st_expand", expand_box, EX_BOX2D, EX_BOX2D,
+	FLOAT8)},
+    {GEO_FN(EX_INFALLIBLE, 2201504, "st_expand", expand_box, EX_BOX2D, EX_BOX2D,
 	 FLOAT8, FLOAT8),
 	FN_NAMES("box", "dx", "dy")},
-    {GEO_FN(
-	EX_SAFE, 2201505, "st_expand", expand_box, EX_BOX3D, EX_BOX3D, FLOAT8)},
-    {GEO_FN(EX_SAFE, 2201506, "st_expand", expand_box, EX_BOX3D, EX_BOX3D,
+    {GEO_FN(EX_INFALLIBLE, 2201505, "st_expand", expand_box, EX_BOX3D, EX_BOX3D,
+	FLOAT8)},
+    {GEO_FN(EX_INFALLIBLE, 2201506, "st_expand", expand_box, EX_BOX3D, EX_BOX3D,
 	 FLOAT8, FLOAT8, FLOAT8),
 	FN_NAMES("box", "dx", "dy", "dz"), FN_DEFAULTS("0")},
     {GEO_FN(
@@ -166,11 +168,11 @@ static const struct ex_func funcs[] = {
     {GEO_FN(
 	 0, 2201508, "st_3dmakebox", make_box_3d, EX_BOX3D, GEOMETRY, GEOMETRY),
 	FN_NAMES("geom1", "geom2")},
-    {GEO_FN(EX_SAFE, 2201509, "st_xmin", x_min, FLOAT8, EX_BOX3D)},
-    {GEO_FN(EX_SAFE, 2201510, "st_xmax", x_max, FLOAT8, EX_BOX3D)},
-    {GEO_FN(EX_SAFE, 2201511, "st_ymin", y_min, FLOAT8, EX_BOX3D)},
-    {GEO_FN(EX_SAFE, 2201512, "st_ymax", y_max, FLOAT8, EX_BOX3D)},
-    {GEO_FN(EX_SAFE, 2201513, "st_zmin", z_min, FLOAT8, EX_BOX3D)},
-    {GEO_FN(EX_SAFE, 2201514, "st_zmax", z_max, FLOAT8, EX_BOX3D)},
+    {GEO_FN(EX_INFALLIBLE, 2201509, "st_xmin", x_min, FLOAT8, EX_BOX3D)},
+    {GEO_FN(EX_INFALLIBLE, 2201510, "st_xmax", x_max, FLOAT8, EX_BOX3D)},
+    {GEO_FN(EX_INFALLIBLE, 2201511, "st_ymin", y_min, FLOAT8, EX_BOX3D)},
+    {GEO_FN(EX_INFALLIBLE, 2201512, "st_ymax", y_max, FLOAT8, EX_BOX3D)},
+    {GEO_FN(EX_INFALLIBLE, 2201513, "st_zmin", z_min, FLOAT8, EX_BOX3D)},
+    {GEO_FN(EX_INFALLIBLE, 2201514, "st_zmax", z_max, FLOAT8, EX_BOX3D)},
 };
 GEO_AREA(envelope);

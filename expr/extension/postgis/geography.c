@@ -229,9 +229,9 @@ BODY(set_srid)
 static const struct ex_func funcs[] = {
     FN_IS(EX_BY_HOST, 2203100, "postgis.geography", from_geometry, EX_GEOGRAPHY,
 	EX_GEOMETRY),
-    {GEO_FN(EX_SAFE, 2203101, "st_srid", srid, EX_INT4, EX_GEOGRAPHY),
+    {GEO_FN(EX_INFALLIBLE, 2203101, "st_srid", srid, EX_INT4, EX_GEOGRAPHY),
 	FN_NAMES("geog")},
-    {GEO_FN(EX_SAFE, 2203102, "st_setsrid", set_srid, EX_GEOGRAPHY,
+    {GEO_FN(EX_INFALLIBLE, 2203102, "st_setsrid", set_srid, EX_GEOGRAPHY,
 	 EX_GEOGRAPHY, EX_INT4),
 	FN_NAMES("geog", "srid")},
 };

@@ -304,7 +304,7 @@ BODY(summary)
 }
 
 #define PROPERTY(id, name, body, ret)                                          \
-	GEO_FN(EX_SAFE, id, name, body, ret, GEOMETRY)
+	GEO_FN(EX_INFALLIBLE, id, name, body, ret, GEOMETRY)
 
 static const struct ex_func funcs[] = {
     {PROPERTY(2201050, "st_srid", srid, EX_INT4), FN_NAMES("geom")},
@@ -327,8 +327,8 @@ static const struct ex_func funcs[] = {
     {GEO_FN(0, 2201067, "st_y", y_of, FLOAT8, GEOMETRY)},
     {GEO_FN(0, 2201068, "st_z", z_of, FLOAT8, GEOMETRY)},
     {GEO_FN(0, 2201069, "st_m", m_of, FLOAT8, GEOMETRY)},
-    {GEO_FN(EX_SAFE, 2201070, "st_orderingequals", ordering_equals, EX_BOOL,
-	 GEOMETRY, GEOMETRY),
+    {GEO_FN(EX_INFALLIBLE, 2201070, "st_orderingequals", ordering_equals,
+	 EX_BOOL, GEOMETRY, GEOMETRY),
 	FN_NAMES("geom1", "geom2")},
     {GEO_FN(EX_ROBUST, 2201071, "st_summary", summary, EX_TEXT, GEOMETRY)},
     {GEO_FN(EX_ROBUST, 2201072, "st_summary", summary, EX_TEXT, EX_GEOGRAPHY)},

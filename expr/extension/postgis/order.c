@@ -166,7 +166,8 @@ BODY(hash)
 #define COMPARISON(id, name, body, ret)                                        \
 	{                                                                      \
 		FN_HEAD(id, "postgis.geometry_" name, ret, GEOM, GEOM),        \
-		    .fn = body, .strict = true, .properties = EX_SAFE,         \
+		    .fn = body, .strict = true,                                \
+		    .properties = ret == EX_BOOL ? EX_SAFE : EX_INFALLIBLE,    \
 		    FN_NAMES("geom1", "geom2")                                 \
 	}
 
@@ -178,11 +179,11 @@ static const struct ex_func funcs[] = {
     COMPARISON(2200054, "gt", ex_order_gt, EX_BOOL),
     COMPARISON(2200055, "ge", ex_order_ge, EX_BOOL),
     COMPARISON(2200056, "cmp", ex_order_cmp, EX_INT4),
-    FN_SAFE(2200057, "postgis.geometry_hash", hash, EX_INT4, GEOM),
+    FN_IS(EX_INFALLIBLE, 2200057, "postgis.geometry_hash", hash, EX_INT4, GEOM),
     ORDER_FUNCS("postgis.geography_", GEOG, 2200060, 2200061, 2200062, 2200063,
 	2200064, 2200065),
-    FN_SAFE(
-	2200066, "postgis.geography_cmp", ex_order_cmp, EX_INT4, GEOG, GEOG),
+    FN_IS(EX_INFALLIBLE, 2200066, "postgis.geography_cmp", ex_order_cmp,
+	EX_INT4, GEOG, GEOG),
 };
 
 static const struct ex_op ops[] = {

@@ -361,7 +361,8 @@ COUNTER(num_points, is_curve(g), ex_geo_count_points(g))
 
 #define PART(id, name, body, ...)                                              \
 	GEO_FN(EX_ROBUST, id, name, body, GEOMETRY, GEOMETRY, ##__VA_ARGS__)
-#define COUNT(id, name, body) GEO_FN(EX_SAFE, id, name, body, EX_INT4, GEOMETRY)
+#define COUNT(id, name, body)                                                  \
+	GEO_FN(EX_INFALLIBLE, id, name, body, EX_INT4, GEOMETRY)
 
 static const struct ex_func funcs[] = {
     {PART(2201200, "st_geometryn", geometry_n, EX_INT4)},

@@ -327,11 +327,11 @@ static const struct ex_func funcs[] = {
 	EX_BOOL),
     FN(2200025, "postgis.geography", enforce, EX_GEOGRAPHY, EX_GEOGRAPHY,
 	EX_INT4, EX_BOOL),
-    FN_SAFE(
-	2200026, "postgis.postgis_typmod_type", typmod_type, EX_TEXT, EX_INT4),
-    FN_SAFE(
-	2200027, "postgis.postgis_typmod_dims", typmod_dims, EX_INT4, EX_INT4),
-    FN_SAFE(
-	2200028, "postgis.postgis_typmod_srid", typmod_srid, EX_INT4, EX_INT4),
+    FN_IS(EX_INFALLIBLE, 2200026, "postgis.postgis_typmod_type", typmod_type,
+	EX_TEXT, EX_INT4),
+    FN_IS(EX_INFALLIBLE, 2200027, "postgis.postgis_typmod_dims", typmod_dims,
+	EX_INT4, EX_INT4),
+    FN_IS(EX_INFALLIBLE, 2200028, "postgis.postgis_typmod_srid", typmod_srid,
+	EX_INT4, EX_INT4),
 };
 GEO_AREA(typmod);

@@ -1,4 +1,4 @@
--- The planar aggregates of postgis, and its window function.
+-- The aggregates of postgis, and its window function.
 create extension postgis;
 set client_min_messages = warning;
 create table t (id int primary key, kind int, g geometry);
@@ -18,6 +18,12 @@ select ST_AsText(ST_MakeLine(array_agg(g order by id))), ST_AsText(ST_Collect(ST
 select ST_Collect(g, g order by id) from t;
 create view extents as select kind, ST_Extent(g) box, ST_NPoints(ST_Collect(ST_Collect(g, g))) n from t group by 1;
 select * from extents order by 1;
+
+select kind, ST_Area(ST_Union(ST_Expand(ST_Force2D(g), 4))), ST_Area(ST_MemUnion(ST_Expand(ST_Force2D(g), 4))),
+  ST_Area(ST_Union(ST_Expand(ST_Force2D(g), 4.25), 1)), ST_SRID(ST_Union(g)) from t where id <> 11 group by 1 order by 1;
+select ST_NumGeometries(ST_Union(g, 'SRID=3857;POINT(0 0 0)')), ST_NumGeometries(ST_Union(array[g, g])) from t where id = 1;
+select ST_Area(ST_Polygonize(g)), ST_Polygonize(g) filter (where false)
+  from unnest(array['LINESTRING(0 0,4 0,4 4)'::geometry, null, 'LINESTRING(4 4,0 0)']) g;
 
 create table site (id int primary key, zone int, g geometry);
 insert into site values (1, 1, 'POINT(9 9)'), (2, 1, 'POINT(0 0)'), (3, 1, 'POINT(5 0)'), (4, 2, 'POINT(5 1)'),

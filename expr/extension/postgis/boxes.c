@@ -64,12 +64,14 @@ ex_geo_box3d_val(struct arena *a, const struct geo_box3d *box)
 	return box_val(a, EX_BOX3D, box);
 }
 
-/* The middle point of an arc does not count. */
+/* As in PostGIS, neither a hole nor the middle point of an arc counts. */
 static void
 include_heights(const struct geo *g, struct geo_box3d *box)
 {
+	uint32_t n = g->kind == GEO_POLYGON && g->n ? 1 : g->n;
+
 	guard_poll();
-	for (uint32_t i = 0; i < g->n; i++)
+	for (uint32_t i = 0; i < n; i++)
 		if (!ex_geo_is_leaf(g->kind)) {
 			/* As in PostGIS, holes do not count. */
 			if (g->kind != GEO_POLYGON || i == 0)

@@ -354,10 +354,13 @@ write_value(struct buf *b, struct val v, int64_t decimals, int64_t options)
 
 BODY(as_geojson)
 {
+	int64_t decimals = n > 1 ? args[1].u.i : DEFAULT_DECIMALS;
 	struct buf b;
 
+	if (args[0].type == EX_GEOGRAPHY && decimals < 0)
+		decimals = 0;
 	buf_init(&b, ctx->arena);
-	TRY(write_value(&b, args[0], n > 1 ? args[1].u.i : DEFAULT_DECIMALS,
+	TRY(write_value(&b, args[0], decimals,
 	    n > 2 ? args[2].u.i & (CRS_IF_NAMED - 1) : 0));
 	return ex_geo_return_bytes(ctx, &b, out);
 }

@@ -73,7 +73,7 @@ begin_geometry(struct writer *w, const char *name, bool with_system)
 	put_name(w, "<", name);
 	if (w->system && with_system)
 		buf_printf(&w->b, " srsName=\"%s\"", w->system);
-	if (w->id.len && w->b.len <= EX_VALUE_MAX) {
+	if (w->id.p && w->b.len <= EX_VALUE_MAX) {
 		put_name(w, " ", "id");
 		buf_printf(&w->b, "=\"%.*s\"", STR_FMT(w->id));
 	}
@@ -284,6 +284,7 @@ BODY(as_gml)
 {
 	struct writer w = {ctx, .dialect = GML2};
 	struct arena *a = ctx->arena;
+	int64_t refused = RESERVED;
 	struct geo *g;
 
 	if (args[0].type == EX_INT4) {
@@ -300,10 +301,15 @@ BODY(as_gml)
 	w.options = given(args, n, 2) ? args[2].u.i : 0;
 	w.prefix = given(args, n, 3) ? args[3].u.s : STR("gml");
 	w.id = given(args, n, 4) && w.dialect == GML3 ? args[4].u.s : STR_NONE;
-	if (w.options & RESERVED ||
-	    (w.options & ONLY_BOX && args[0].type == EX_GEOGRAPHY))
+	if (args[0].type == EX_GEOGRAPHY) {
+		refused |= LINESTRING_FOR_CURVE | LATITUDE_FIRST | ONLY_BOX;
+		w.id = w.id.len ? w.id : STR_NONE;
+	}
+	if (w.options & refused)
 		return INVALID(a, "ST_AsGML does not support the options %d",
 		    (int)w.options);
+	if (args[0].type == EX_GEOGRAPHY && w.options & LONG_CRS)
+		w.options |= LATITUDE_FIRST;
 	TRY(ex_geo_system_name(a, g->srid, w.options & LONG_CRS, &w.system));
 	buf_init(&w.b, a);
 	if (w.options & ONLY_BOX)
@@ -356,7 +362,7 @@ on_grid(double d, int64_t decimals)
 {
 	double scale = 1;
 
-	if (decimals >= GEO_DECIMALS)
+	if (decimals > GEO_DECIMALS)
 		return d;
 	while (decimals-- > 0)
 		scale *= 10;
@@ -381,7 +387,8 @@ svg_path(struct svg *s, const struct geo *line, bool closed)
 			p.y = on_grid(p.y, s->decimals);
 			step = (struct geo_point){
 			    p.x - last.x, last.y - p.y, 0, 0};
-			last = p;
+			last.x += step.x;
+			last.y -= step.y;
 		}
 		ex_geo_put_point(&s->b, &step, false, ' ', s->decimals);
 	}

@@ -261,21 +261,11 @@ write_header(const struct writer *w, enum geo_kind kind, int32_t srid)
 }
 
 static void
-write_node(struct writer *w, bool is_ring, int32_t srid)
+write_points(struct writer *w, enum geo_kind kind, uint32_t n)
 {
-	enum geo_kind kind = cur_u8(&w->c);
-	uint32_t n = cur_le32(&w->c);
 	size_t dimensions = 2u + w->head.has_z + w->head.has_m;
 
-	guard_poll();
-	if (!is_ring)
-		write_header(w, kind, srid);
-	if (kind != GEO_POINT)
-		write_u32(w, n);
-	if (!ex_geo_is_leaf(kind))
-		for (uint32_t i = 0; i < n; i++)
-			write_node(w, has_rings(kind), 0);
-	else if (kind == GEO_POINT && !n)
+	if (kind == GEO_POINT && !n)
 		for (size_t i = 0; i < dimensions; i++)
 			(w->big_endian ? buf_be64 : buf_le64)(w->b, QUIET_NAN);
 	else if (w->big_endian)
@@ -284,6 +274,35 @@ write_node(struct writer *w, bool is_ring, int32_t srid)
 	else
 		buf_str(
 		    w->b, cur_bytes(&w->c, n * dimensions * sizeof(double)));
+}
+
+/* Returns whether the node has a point. If it has none, ISO WKB omits its
+ * parts. */
+static bool
+write_node(struct writer *w, bool is_ring, int32_t srid)
+{
+	enum geo_kind kind = cur_u8(&w->c);
+	uint32_t n = cur_le32(&w->c);
+	bool has_points = false;
+	size_t count_at;
+
+	guard_poll();
+	if (!is_ring)
+		write_header(w, kind, srid);
+	count_at = w->b->len;
+	if (kind != GEO_POINT)
+		write_u32(w, n);
+	if (ex_geo_is_leaf(kind)) {
+		write_points(w, kind, n);
+		return n > 0;
+	}
+	for (uint32_t i = 0; i < n; i++)
+		has_points |= write_node(w, has_rings(kind), 0);
+	if (!has_points && !w->extended) {
+		w->b->len = count_at;
+		write_u32(w, 0);
+	}
+	return has_points;
 }
 
 /* Replaces the bytes from `start` on by their digits, from the last one back.

@@ -207,6 +207,7 @@ resolve(struct ex_candidates *list, const struct sql_env *env,
 	struct ex_call_form written =
 	    built_in ? *c : prefixed(a, qualifier, *c);
 	const struct ex_extension *x;
+	struct err *e;
 
 	if ((built_in && !memchr(c->name.p, '.', c->name.len)) ||
 	    is_own_schema(qualifier))
@@ -216,12 +217,15 @@ resolve(struct ex_candidates *list, const struct sql_env *env,
 
 		if (!sql_member_rank(env, x, qualifier) || is_cast(x, c))
 			continue;
-		TRY(check_supported(a, x, c->name));
 		member = prefixed(a, x->name, *c);
 		collect(list, &member);
 	}
 	list->casts = sql_user_casts(env);
-	return ex_choose_call(list, &written);
+	e = ex_choose_call(list, &written);
+	for (size_t at = 0; e && (x = ex_extension_next_with(c->name, &at));)
+		if (sql_member_rank(env, x, qualifier))
+			TRY(check_supported(a, x, c->name));
+	return e;
 }
 
 struct err *

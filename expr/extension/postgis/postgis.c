@@ -14,8 +14,12 @@ static const struct ex_funcs *const areas[] = {
 #undef AREA
 };
 
+static const char *const unsupported[] = {
+#include "expr/extension/postgis/unsupported.def"
+};
+
 EX_EXTENSION(postgis, .name = "postgis", .version = GEO_VERSION,
     .comment = "geometry and geography, with their functions and indexes",
     .level = CL_FEATURE_POSTGIS, .opclasses = ex_geo_opclasses,
     .n_opclasses = GEO_OPCLASSES, .aggs = ex_geo_aggregates,
-    .n_aggs = GEO_AGGREGATES, EX_WITH(areas));
+    .n_aggs = GEO_AGGREGATES, EX_WITH(areas), EX_WITH(unsupported));

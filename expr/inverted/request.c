@@ -238,10 +238,14 @@ ex_term_key(struct buf *b, const struct ex_term_query *leaf)
 struct str
 ex_term_unescape(struct cur *key, uint8_t room[EX_TERM_BYTES_MAX])
 {
-	size_t n = 0;
+	const uint8_t *in = (const uint8_t *)key->p;
+	size_t n = 0, at = 0, left = key->left;
 
-	for (uint8_t c; (c = cur_u8(key)) && n < EX_TERM_BYTES_MAX;)
-		room[n++] = c == ESCAPE ? (uint8_t)(cur_u8(key) - 1) : c;
+	for (; at < left && in[at] && n < EX_TERM_BYTES_MAX; at++)
+		room[n++] = in[at] == ESCAPE && at + 1 < left
+				? (uint8_t)(in[++at] - 1)
+				: in[at];
+	(void)cur_bytes(key, at + 1);
 	return str_of(room, n);
 }
 

@@ -1,8 +1,10 @@
 /* The stored terms of shapes and networks, and the search for regions. */
 #include "cluster/catalog.h"
 #include "cluster/t/vec.h"
+#include "expr/extension/postgis/windows.h"
 #include "expr/geometry/shape.h"
 #include "expr/inverted/classes.h"
+#include "expr/inverted/proximity.h"
 #include "expr/inverted/region.h"
 #include "expr/inverted/request.h"
 #include "regress/lib/cu.h"
@@ -39,6 +41,64 @@ terms_keep_their_format(void)
 	}
 	CHECK(ex_window_coordinate(0x1p38) == 0xc000000000000000);
 	CHECK(ex_window_coordinate(-HUGE_VAL) == 0x0260000000000000);
+}
+
+static void
+terms_of_postgis_keep_their_format(void)
+{
+	static const struct {
+		uint32_t type;
+		const char *text, *term;
+	} golden[] = {
+	    {EX_GEOMETRY, "POINT(1 2)", "00c0000000000000000006000000000000"},
+	    {EX_GEOMETRY, "LINESTRING(0 0,1 2)",
+		"0dc0000000000000000000000000000000"
+		"80000000010000008000000002000000"},
+	    {EX_GEOMETRY, "POLYGON EMPTY",
+		"00000c3c00000000000000000000000000"},
+	    {EX_GEOGRAPHY, "POINT(1 2)", "00c0000000000000000006000000000000"}};
+	struct arena *a = vec_arena();
+	struct val v;
+
+	for (size_t i = 0; i < sizeof golden / sizeof *golden; i++) {
+		struct ex_term_set set = ex_term_set_new(a);
+
+		MUST(!ex_in(a, &ex_env_default, golden[i].type, -1,
+		    str_c(golden[i].text), &v));
+		ex_geo_terms(&set, v);
+		CHECK(set.n == 1 &&
+		      str_eq(set.list[0].bytes, vec_unhex(golden[i].term)));
+	}
+	MUST(!ex_in(a, &ex_env_default, EX_GEOGRAPHY, -1,
+	    STR("LINESTRING(179 0,-179 0)"), &v));
+	CHECK(ex_geo_rectangles(v).n == 2);
+}
+
+static void
+searches_keep_their_format(void)
+{
+	struct arena *a = vec_arena();
+	struct ex_rect r = {{1, 2}, {1, 4}};
+	struct ex_proximity p = {{EX_ON_SPHERE, 8}, .column = 1, .rank = 3,
+	    .origins = &r, .n_origins = 1};
+	struct ex_term_query window = ex_term_window_in_classes(a, 1, r, 5, 6);
+	struct str term;
+
+	CHECK(str_eq(window.term, vec_unhex("80000000010000008000000001000000"
+					    "80000000020000008000000004000000"
+					    "0506")));
+	MUST(ex_proximity_confine(&p, &window));
+	term = ex_proximity_query(a, &p).term;
+	CHECK(str_eq(term, vec_unhex("0102402000000000000001000301"
+				     "80000000010000008000000001000000"
+				     "80000000020000008000000004000000"
+				     "3ff00000000000004000000000000000"
+				     "3ff00000000000004010000000000000")));
+	MUST(ex_proximity_decode(a, term));
+	CHECK(str_eq(
+	    ex_proximity_query(a, ex_proximity_decode(a, term)).term, term));
+	while (term.len--)
+		CHECK(!ex_proximity_decode(a, term));
 }
 
 static struct ex_window
@@ -132,6 +192,8 @@ binary_shapes_are_checked(void)
 }
 
 CU_MAIN("region", {"terms_keep_their_format", terms_keep_their_format},
+    {"terms_of_postgis_keep_their_format", terms_of_postgis_keep_their_format},
+    {"searches_keep_their_format", searches_keep_their_format},
     {"a_window_search_passes_no_match", a_window_search_passes_no_match},
     {"requests_are_checked", requests_are_checked},
     {"binary_shapes_are_checked", binary_shapes_are_checked})

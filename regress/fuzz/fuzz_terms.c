@@ -1,6 +1,7 @@
 /* Requests to inverted indexes. One that decodes is within the limits, and
  * encodes to the same bytes. */
 #include "expr/extension/vector/code.h"
+#include "expr/inverted/proximity.h"
 #include "expr/inverted/region.h"
 #include "expr/inverted/request.h"
 
@@ -44,6 +45,23 @@ search_codes(struct arena *a, struct str term)
 	}
 }
 
+/* A gap is a number, also for the rectangle that the request's bytes make. */
+static void
+search_rectangles(struct arena *a, struct str term)
+{
+	const struct ex_proximity *p = ex_proximity_decode(a, term);
+	struct ex_window w;
+	struct ex_rect r;
+
+	if (!p)
+		return;
+	ASSERT(str_eq(ex_proximity_query(a, p).term, term));
+	(void)ex_window_get_term(str_skip(term, term.len / 2), &w);
+	r = ex_window_bounds(&w);
+	for (uint32_t i = 0; i < p->n_origins; i++)
+		ASSERT(ex_gap(p->metric, &p->origins[i], &r, HUGE_VAL) >= 0);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -57,8 +75,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		ASSERT(str_eq(buf_view(&b), str_of(data, size)));
 		if (ex_is_region(r.query.op))
 			search_region(a, &r.query);
-		if (r.query.op == EX_TERM_NEAREST)
+		if (r.query.op == EX_TERM_NEAREST) {
 			search_codes(a, r.query.term);
+			search_rectangles(a, r.query.term);
+		}
 		r.kind = EX_TERM_CANDIDATES;
 		r.query = ex_term_limit(a, &r.query);
 		b.len = 0;

@@ -165,7 +165,7 @@ sql_sample(struct sql_exec *x, uint32_t type, uint32_t number)
 	/* Every common type reads one of these. */
 	static const char *const texts[] = {"0", "2000-01-01 00:00",
 	    "00000000000000000000000000000000", "{}", "0.0.0.0", "empty", "0,0",
-	    "0,0,0", "0,0,0,0", "[1]"};
+	    "0,0,0", "0,0,0,0", "[1]", "POINT(0 0)"};
 	struct val v = val_null(type);
 	struct expr *e;
 

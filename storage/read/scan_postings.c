@@ -6,10 +6,8 @@
  * of the one before (leapfrogging). A key that is its own bound is a match. */
 #include "storage/read/scan_postings.h"
 
-#include <stdlib.h>
-
+#include "base/key_sort.h"
 #include "base/mutate.h"
-#include "base/order.h"
 #include "cluster/chunk.h"
 #include "expr/inverted/opclass.h"
 #include "expr/inverted/region.h"
@@ -69,13 +67,29 @@ list_add(
 }
 
 static void
+sort_list(struct arena *parent, struct st_cursor *c)
+{
+	struct arena *a = arena_new(parent, "posting sort");
+	struct sort_item *items = arena_alloc_raw(a, c->n * sizeof *items);
+
+	for (uint32_t i = 0; i < c->n; i++)
+		items[i] = (struct sort_item){0, c->list[i].pk.p,
+		    (uint32_t)c->list[i].pk.len, c->list[i].slot};
+	(void)key_sort(a, items, c->n, NULL, NULL);
+	for (uint32_t i = 0; i < c->n; i++)
+		c->list[i] = (struct st_posting){
+		    sort_item_key(&items[i]), (uint16_t)items[i].payload};
+	arena_free(a);
+}
+
+static void
 list_end(struct st_postings *p, struct st_cursor *c)
 {
 	if (p->listed > listed_max(p)) {
 		p->overflowed = true;
 		c->op = EX_TERM_ANY;
 	} else if (c->n > 1) {
-		qsort(c->list, c->n, sizeof *c->list, order_str);
+		sort_list(p->slice->arena, c);
 	}
 }
 

@@ -42,7 +42,7 @@ void st_scan_restart_clock(struct st_scan_slice *sl);
 
 /* A row that a posting list names. */
 struct st_posting {
-	struct str pk; /* first, as the sort key */
+	struct str pk;
 	uint16_t slot;
 };
 

@@ -12,13 +12,16 @@
 #include "cluster/key.h"
 #include "storage/read/scan_postings.h"
 
-#define CELL_ENTRIES 16u
-#define CURVE_BITS   128u
+/* A cell with more entries is split. The limit grows with the rows that a
+ * search has asked for, since it then needs whole cells anyway. */
+#define CELL_ENTRIES_MIN 16u
+#define CELL_ENTRIES_MAX 128u
+#define CURVE_BITS       128u
 /* A cell is halved so often before the search looks at the index again. */
 #define HALVINGS_MIN 2u
 #define HALVINGS_MAX 12u
 /* The steps of one slice, on the node's loop and in a thread. */
-#define STEPS_LOOP   4096u
+#define STEPS_LOOP   8192u
 #define STEPS_THREAD (1u << 19)
 #define STEPS_A_SEEK 6u
 
@@ -51,10 +54,12 @@ struct st_rectangles {
 	struct str column; /* what the keys of the column begin with */
 	uint64_t classes;  /* a bit for each that has entries */
 	uint64_t steps;
+	struct entry *entries; /* room for those of a cell */
 	/* Of one search: */
 	struct arena *arena;
 	const struct ex_rect *origin;
 	double bound;
+	uint64_t wanted; /* rows so far */
 	struct heap queue;
 	struct map *seen; /* on the sphere, a row may have two entries */
 };
@@ -230,6 +235,13 @@ has_time(const struct st_rectangles *r)
 	return r->steps <= (r->slice->scan->pooled ? STEPS_THREAD : STEPS_LOOP);
 }
 
+static uint32_t
+cell_entries(const struct st_rectangles *r)
+{
+	return (uint32_t)u64_min(
+	    CELL_ENTRIES_MIN + r->wanted / 2, CELL_ENTRIES_MAX);
+}
+
 /* Halves the cell again and again towards the origin, and queues all parts. */
 static void
 divide(struct st_rectangles *r, struct cell c, unsigned halvings)
@@ -280,8 +292,8 @@ split(struct st_rectangles *r, const struct cell *c, const struct entry *first,
 static void
 expand(struct st_rectangles *r, const struct cell *c)
 {
-	struct entry entries[CELL_ENTRIES], e;
-	uint32_t n = 0;
+	struct entry *entries = r->entries, e;
+	uint32_t n = 0, most = cell_entries(r);
 	struct str k, v;
 
 	for (bool more =
@@ -291,7 +303,7 @@ expand(struct st_rectangles *r, const struct cell *c)
 	     common_bits(&e.rectangle, &c->corners) >= c->bits;
 	     more = kv_next(r->cur, &k, &v)) {
 		r->steps++;
-		if (n == CELL_ENTRIES) {
+		if (n == most) {
 			split(r, c, entries, &e);
 			return;
 		}
@@ -325,6 +337,7 @@ st_rectangles_next(
 	struct item *x;
 
 	r->bound = bound;
+	r->wanted += n;
 	while (
 	    n && has_time(r) && (x = heap_top(&r->queue)) && x->gap <= bound) {
 		heap_replace_top(&r->queue, NULL, is_nearer);
@@ -350,6 +363,7 @@ st_rectangles_start(struct st_rectangles *r, const struct ex_rect *origin)
 	r->bound = HUGE_VAL;
 	r->queue = (struct heap){.n = 0};
 	r->seen = NULL;
+	r->wanted = 0;
 	for (unsigned scale = 0; scale <= EX_BOX_CLASS_MAX; scale++)
 		if (r->classes >> scale & 1)
 			divide(r, cell_around(scale, &(struct ex_window){0}, 0),
@@ -372,6 +386,7 @@ st_rectangles_open(
 	    .cur = kv_open(st_view_below(kv), KV_INDEX),
 	    .column = st_key_of(sl->arena, s->terms->index->id,
 		st_scan_walk_slot(s, s->at.slot), str_of(&column, 1)),
+	    .entries = arena_alloc_raw(sl->arena, CELL_ENTRIES_MAX * sizeof e),
 	    .arena = arena_new(sl->arena, "nearest rectangles")};
 	buf_init(&r->term, sl->arena);
 	buf_init(&r->key, sl->arena);

@@ -7,6 +7,7 @@
 #include "base/mutate.h"
 #include "base/sandbox.h"
 #include "cluster/msg.h"
+#include "expr/inverted/classes.h"
 #include "expr/pushdown/trust.h"
 #include "storage/rows/index_cost.h"
 
@@ -211,6 +212,47 @@ st_derive(struct arena *a, const struct cl_table *t, const struct cl_index *x,
 	    a, t, x, list, n, !x->inverted && x->state == CL_INDEX_PUBLIC);
 }
 
+/* The rectangle of a column costs no more than decoding the row, which the node
+ * does in its own process too. */
+static bool
+has_only_rectangles(const struct cl_index *x)
+{
+	bool all = x->inverted && x->all_classes && !x->where.len;
+
+	for (uint32_t i = 0; all && i < x->n_columns; i++)
+		all = x->columns[i].column && ex_is_spatial(x->columns[i].type);
+	return all;
+}
+
+static void
+derive_here(struct arena *a, const struct cl_table *t, const struct cl_index *x,
+    struct st_derived *list, uint32_t n)
+{
+	struct deriving each = {.arena = arena_new(a, "index row")};
+	struct err *e = ex_index_open(a, t, x, &each.index);
+
+	for (struct st_derived *d = list; d < list + n; d++) {
+		struct ex_postings *p = &each.row.postings;
+
+		if (d->done)
+			continue;
+		arena_reset(each.arena);
+		each.row = (struct st_derived){.pk = d->pk, .row = d->row};
+		d->error = e ? e : derive_row(&each);
+		d->done = true;
+		if (d->error) {
+			d->error = err_copy(a, d->error);
+			break;
+		}
+		for (uint32_t i = 0; i < p->n; i++)
+			p->list[i].key = arena_str(a, p->list[i].key);
+		d->postings = *p;
+		d->postings.list =
+		    p->n ? arena_dup(a, p->list, p->n * sizeof *p->list) : NULL;
+	}
+	arena_free(each.arena);
+}
+
 static void
 derive(struct arena *a, const struct cl_table *t, const struct cl_index *x,
     struct st_derived *list, uint32_t n, enum limits limits)
@@ -222,6 +264,10 @@ derive(struct arena *a, const struct cl_table *t, const struct cl_index *x,
 
 	if (list->done)
 		return;
+	if (has_only_rectangles(x)) {
+		derive_here(a, t, x, list, n);
+		return;
+	}
 	buf_init(&request, arena_new(a, "sandbox request"));
 	buf_u8(&request, (uint8_t)limits);
 	put_object(

@@ -3,8 +3,9 @@
 
 Two tables have the same random rows, and one of them has indexes. Each query must
 give the same answer on both: tests and nearest neighbours, for geometries,
-geographies and built-in shapes, between updates and in transactions with writes.
-The seed chooses the index, and whether there are huge and non-finite shapes."""
+geographies and built-in shapes, between updates, in transactions with writes, and in
+old snapshots. The seed chooses the index, and whether there are huge and non-finite
+shapes."""
 import collections
 import itertools
 import math
@@ -59,6 +60,12 @@ def wkb(kind, parts, z=False):
     if kind == POLYGON:
         return head + (struct.pack("<I", 1) if parts else b"") + count + points(parts)
     return head + count + (points(parts) if kind == LINE else b"".join(parts))
+
+
+def connect():
+    conn = psycopg2.connect(host="127.0.0.1", port=os.environ["PGPORT"], user="postgres")
+    conn.autocommit = True
+    return conn.cursor()
 
 
 class Shapes:
@@ -133,10 +140,7 @@ class Trial:
         self.counts = collections.Counter()
         self.ids = itertools.count()
         self.known = {column: [] for column in "ghpb"}
-        self.conn = psycopg2.connect(host="127.0.0.1", port=os.environ["PGPORT"],
-                                     user="postgres")
-        self.conn.autocommit = True
-        self.cursor = self.conn.cursor()
+        self.cursor, self.other = connect(), connect()
         self.cursor.execute("create extension if not exists postgis;"
                             " create extension if not exists btree_gist")
         self.both("drop table if exists {t}")
@@ -163,10 +167,14 @@ class Trial:
             f"({next(self.ids)}, {self.r.randrange(7)},"
             f" {', '.join(map(self.stored, 'ghpb'))})" for _ in range(n)))
 
+    def move(self, one_in):
+        changes = ", ".join(f"{column} = {self.stored(column)}" for column in "ghpb")
+        self.both(f"update {{t}} set {changes}"
+                  f" where id % {one_in} = {self.r.randrange(one_in)}")
+
     def write(self):
         self.insert(5)
-        changes = ", ".join(f"{column} = {self.stored(column)}" for column in "ghpb")
-        self.both(f"update {{t}} set {changes} where id % 40 = {self.r.randrange(40)}")
+        self.move(40)
         self.both(f"delete from {{t}} where id % 100 = {self.r.randrange(100)}")
 
     def constant(self, column):
@@ -219,20 +227,39 @@ class Trial:
                 self.cursor.execute("rollback to s")
             return error
 
-    def compare(self, in_block):
-        kind, sql = self.query()
-        want = self.ask(sql.replace("{t}", "plain"), in_block)
-        sql = sql.replace("{t}", "indexed")
+    def agree(self, sql, got, want):
         self.counts["queries"] += 1
-        if isinstance(want, Exception):
-            return
-        self.cursor.execute(f"set enable_seqscan = {self.r.random() < 0.3}")
-        got = self.ask(sql, in_block)
         if got != want:
             self.counts["different"] += 1
             print(f"-- seed {self.seed}\n{sql};\n-- {got!s:.400}\n-- scan: {want!s:.400}",
                   flush=True)
-        elif want and not self.counts[kind]:
+        return got == want
+
+    def compare_behind_writes(self, n):
+        """Cursors read a snapshot whose entries another session has replaced."""
+        asked = [(sql.replace("{t}", "indexed"),
+                  self.ask(sql.replace("{t}", "plain"), False))
+                 for _, sql in (self.query() for _ in range(n))]
+        asked = [pair for pair in asked if not isinstance(pair[1], Exception)]
+        self.other.execute("begin")
+        for i, (sql, _) in enumerate(asked):
+            self.other.execute(f"declare c{i} cursor for {sql}")
+        self.write()
+        self.move(3)
+        for i, (sql, want) in enumerate(asked):
+            self.other.execute(f"fetch all from c{i}")
+            self.agree(f"declare c cursor for {sql}", self.other.fetchall(), want)
+        self.other.execute("rollback")
+
+    def compare(self, in_block):
+        kind, sql = self.query()
+        want = self.ask(sql.replace("{t}", "plain"), in_block)
+        sql = sql.replace("{t}", "indexed")
+        if isinstance(want, Exception):
+            return
+        self.cursor.execute(f"set enable_seqscan = {self.r.random() < 0.3}")
+        got = self.ask(sql, in_block)
+        if self.agree(sql, got, want) and want and not self.counts[kind]:
             plan = str(self.ask("explain analyze " + sql, in_block))
             self.counts[kind] += "_idx" in plan
         self.cursor.execute("reset enable_seqscan")
@@ -246,8 +273,10 @@ class Trial:
                 self.compare(bool(begin))
             if begin:
                 self.cursor.execute(self.r.choice(["commit", "rollback"]))
+        self.compare_behind_writes(queries // 8)
         self.both("drop table {t}")
-        self.conn.close()
+        self.cursor.connection.close()
+        self.other.connection.close()
         print(f"seed {self.seed}: {self.counts['different']} of"
               f" {self.counts['queries']} queries differ", flush=True)
         return self.counts

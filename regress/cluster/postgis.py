@@ -136,6 +136,15 @@ def the_column_functions_work_from_outside_the_search_path():
 
 
 @claim
+def geometry_columns_takes_only_constants_from_constraints():
+    db = database("""create table t (n int, a geometry, b geometry, c geometry,
+        check (ST_SRID(a) = 4326 and ST_SRID(b) = 3857), check (ST_SRID(c) = n),
+        check (ST_GeometryType(c) = 'ST_Point'))""")
+    equal(db("select srid, type from geometry_columns order by f_geometry_column"),
+          [(4326, "GEOMETRY"), (3857, "GEOMETRY"), (0, "GEOMETRY")])
+
+
+@claim
 def other_versions_functions_and_companions_are_refused():
     db = empty_database()
     equal(db.state("create extension postgis version '2.5.0'"), "22023")
@@ -297,7 +306,8 @@ def changes_arrive(source, target, binary):
     try:
         caught_up(source, target, target.name)
         source("insert into site " + points(1501, 1600),
-               "insert into site select id - 100, g, globe, other from site where id < 1",
+               "insert into site (id, other) select id - 9, other from site "
+               "where id < 1",
                f"update site set other = {long_line(150000)} where id = 1",
                "update site set g = ST_Translate(g, 0, 1) where id % 10 = 1",
                "delete from site where id % 10 = 2",
@@ -331,9 +341,11 @@ def shapes_arrive_at_postgresql():
 
 def with_everything(kind="skaidb"):
     return filled(
-        OWN_SYSTEM, "select AddGeometryColumn('site', 'old', 910002, 'POINT', 2, false)",
+        OWN_SYSTEM,
+        "select AddGeometryColumn('site', 'old', 910002, 'POINT', 2, false)",
         "create index on site using gist (ST_Transform(g, 3857))",
-        """create view near as select id, ST_Transform(g, 910002)::geometry(Point, 910002)
+        """create view near as
+           select id, ST_Transform(g, 910002)::geometry(Point, 910002)
            from site where ST_DWithin(globe, 'POINT(9 48)', 900000)""",
         f"update site set other = {long_line(150000)} where id = 1", kind=kind)
 

@@ -49,26 +49,28 @@ END $$;
 -- ---- the views of columns ----
 
 -- Before there were type modifiers, a check constraint such as st_srid(geom) = 4326 fixed a column's
--- property. This returns the constant with which one compares the named function of the column.
-CREATE FUNCTION @extschema@._postgis_checked(relation oid, attribute smallint, property text) RETURNS text
-LANGUAGE sql STABLE STRICT PARALLEL SAFE AS $$
-SELECT min(substring(pg_catalog.pg_get_constraintdef(oid) FROM '\m' || property || '\((?:"(?:[^"]|"")+"|[^"()]+)\) = ''?(\w+)'))
-FROM pg_catalog.pg_constraint WHERE conrelid = relation AND contype = 'c' AND attribute = ANY (conkey)
-$$;
+-- property. This finds the number or the kind with which the text of constraints compares that function.
+CREATE FUNCTION @extschema@._postgis_checked(checks text, column_name text, property text) RETURNS text
+LANGUAGE sql IMMUTABLE PARALLEL SAFE
+RETURN substring(split_part(checks, property || '(' || quote_ident(column_name) || ') = ', 2)
+    FROM CASE property WHEN 'geometrytype' THEN '^''(?!ST_)(\w+)' ELSE '^(\d{1,6})\)' END);
+
+CREATE FUNCTION @extschema@._postgis_checks(relation oid) RETURNS text LANGUAGE sql STABLE STRICT PARALLEL SAFE
+RETURN (SELECT string_agg(pg_get_constraintdef(oid), ' ' ORDER BY conname) FROM pg_constraint
+    WHERE conrelid = relation AND contype = 'c');
 
 CREATE VIEW @extschema@.geometry_columns AS
 SELECT current_database()::varchar(256) AS f_table_catalog, n.nspname AS f_table_schema,
     c.relname AS f_table_name, a.attname AS f_geometry_column,
     coalesce(nullif(@extschema@.postgis_typmod_dims(a.atttypmod), 2),
-        CASE WHEN c.relchecks > 0 THEN @extschema@._postgis_checked(c.oid, a.attnum, 'st_ndims')::integer END,
-        2) AS coord_dimension,
+        @extschema@._postgis_checked(checks, a.attname, 'st_ndims')::integer, 2) AS coord_dimension,
     coalesce(nullif(@extschema@.postgis_typmod_srid(a.atttypmod), 0),
-        CASE WHEN c.relchecks > 0 THEN @extschema@._postgis_checked(c.oid, a.attnum, 'st_srid')::integer END,
-        0) AS srid,
+        @extschema@._postgis_checked(checks, a.attname, 'st_srid')::integer, 0) AS srid,
     coalesce(nullif(regexp_replace(upper(@extschema@.postgis_typmod_type(a.atttypmod)), 'ZM?$', ''), 'GEOMETRY'),
-        CASE WHEN c.relchecks > 0 THEN @extschema@._postgis_checked(c.oid, a.attnum, 'geometrytype') END,
-        'GEOMETRY')::varchar(30) AS type
-FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute a ON a.attrelid = c.oid
+        @extschema@._postgis_checked(checks, a.attname, 'geometrytype'), 'GEOMETRY')::varchar(30) AS type
+FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute a ON a.attrelid = c.oid,
+    LATERAL (SELECT string_agg(pg_get_constraintdef(oid), ' ' ORDER BY conname) FROM pg_constraint
+        WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey)) constraints (checks)
 WHERE a.atttypid = '@extschema@.geometry'::regtype AND NOT a.attisdropped
     AND c.relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT pg_is_other_temp_schema(n.oid)
     AND has_table_privilege(c.oid, 'SELECT');
@@ -87,22 +89,19 @@ WHERE a.atttypid = '@extschema@.geography'::regtype AND NOT a.attisdropped
 GRANT SELECT ON @extschema@.geometry_columns, @extschema@.geography_columns TO PUBLIC;
 
 CREATE FUNCTION @extschema@.postgis_constraint_srid(geomschema text, geomtable text, geomcolumn text)
-RETURNS integer LANGUAGE sql STABLE STRICT PARALLEL SAFE AS $$
-SELECT @extschema@._postgis_checked(attrelid, attnum, 'st_srid')::integer FROM pg_catalog.pg_attribute
-WHERE attrelid = to_regclass(format('%I.%I', geomschema, geomtable)) AND attname = geomcolumn
-$$;
+RETURNS integer LANGUAGE sql STABLE STRICT PARALLEL SAFE
+RETURN @extschema@._postgis_checked(@extschema@._postgis_checks(to_regclass(format('%I.%I', geomschema, geomtable))),
+    geomcolumn, 'st_srid')::integer;
 
 CREATE FUNCTION @extschema@.postgis_constraint_dims(geomschema text, geomtable text, geomcolumn text)
-RETURNS integer LANGUAGE sql STABLE STRICT PARALLEL SAFE AS $$
-SELECT @extschema@._postgis_checked(attrelid, attnum, 'st_ndims')::integer FROM pg_catalog.pg_attribute
-WHERE attrelid = to_regclass(format('%I.%I', geomschema, geomtable)) AND attname = geomcolumn
-$$;
+RETURNS integer LANGUAGE sql STABLE STRICT PARALLEL SAFE
+RETURN @extschema@._postgis_checked(@extschema@._postgis_checks(to_regclass(format('%I.%I', geomschema, geomtable))),
+    geomcolumn, 'st_ndims')::integer;
 
 CREATE FUNCTION @extschema@.postgis_constraint_type(geomschema text, geomtable text, geomcolumn text)
-RETURNS varchar LANGUAGE sql STABLE STRICT PARALLEL SAFE AS $$
-SELECT @extschema@._postgis_checked(attrelid, attnum, 'geometrytype')::varchar FROM pg_catalog.pg_attribute
-WHERE attrelid = to_regclass(format('%I.%I', geomschema, geomtable)) AND attname = geomcolumn
-$$;
+RETURNS varchar LANGUAGE sql STABLE STRICT PARALLEL SAFE
+RETURN @extschema@._postgis_checked(@extschema@._postgis_checks(to_regclass(format('%I.%I', geomschema, geomtable))),
+    geomcolumn, 'geometrytype')::varchar;
 
 -- An empty schema stands for any, unless the table's name has one before a dot.
 CREATE FUNCTION @extschema@.find_srid(varchar, varchar, varchar) RETURNS integer
@@ -282,7 +281,7 @@ BEGIN
         SELECT attname FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_class c ON c.oid = attrelid
         WHERE c.oid = tbl_oid AND relkind IN ('r', 'p') AND atttypid = '@extschema@.geometry'::regtype
             AND atttypmod < 0 AND attinhcount = 0
-            AND (use_typmod OR @extschema@._postgis_checked(attrelid, attnum, 'st_srid') IS NULL)
+            AND (use_typmod OR @extschema@._postgis_checked(@extschema@._postgis_checks(attrelid), attname, 'st_srid') IS NULL)
         ORDER BY attnum
     LOOP
         EXECUTE format('SELECT %I FROM %s WHERE %1$I IS NOT NULL LIMIT 1', column_name, tbl_oid::regclass) INTO sample;

@@ -38,7 +38,9 @@ check_area(const struct ex_extension *x, const struct ex_funcs *area)
 		const struct ex_type *t = area->types[i];
 
 		CHECK(ex_extension_type_named(x, str_c(t->name)) == t->oid);
-		CHECK(t->array == t->oid + 1 && ex_func(t->oid + EX_IO_SEND));
+		CHECK(t->array == t->oid + 1);
+		/* A composite type has the I/O functions of records. */
+		CHECK(!ex_func(t->oid + EX_IO_SEND) == (t->category == 'C'));
 		CHECK(cl_type_level(t->array) ==
 		      (x->level ? x->level : CL_LEVEL_9));
 	}

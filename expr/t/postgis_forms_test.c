@@ -94,6 +94,29 @@ rows_keep_their_forms(void)
 }
 
 static void
+binary_forms_read_back(void)
+{
+	static const char *const texts[] = {"SRID=3;POINT M (1 2 3)",
+	    "LINESTRING(1 2,3 4)", "BOX(1 2,3 4)", "BOX3D(1 2 3,4 5 6)"};
+	struct arena *a = arena_new(NULL, "test");
+
+	for (uint32_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+		const uint32_t types[] = {
+		    EX_GEOMETRY, EX_GEOGRAPHY, EX_BOX2D, EX_BOX3D};
+		struct val v = parse(a, types[i], texts[i]), back;
+		struct buf b;
+
+		buf_init(&b, a);
+		ex_send(&b, v);
+		MUST(!ex_recv(a, v.type, -1, buf_view(&b), &back));
+		CHECK(!back.null && str_eq(back.u.s, v.u.s));
+		b.len--;
+		CHECK(ex_recv(a, v.type, -1, buf_view(&b), &back));
+	}
+	arena_free(a);
+}
+
+static void
 keys_keep_their_forms(void)
 {
 	struct arena *a = arena_new(NULL, "test");
@@ -220,6 +243,7 @@ numbers_agree_with_the_c_library(void)
 }
 
 CU_MAIN("postgis_forms", {"rows_keep_their_forms", rows_keep_their_forms},
+    {"binary_forms_read_back", binary_forms_read_back},
     {"keys_keep_their_forms", keys_keep_their_forms},
     {"keys_sort_as_values", keys_sort_as_values},
     {"equality_ignores_the_box", equality_ignores_the_box},

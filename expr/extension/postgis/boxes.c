@@ -174,6 +174,7 @@ static struct err *
 box_recv(struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 {
 	UNUSED(typmod);
+	out->null = false;
 	if (box_row_dec(a, bytes, out))
 		return NULL;
 	return ERR(a, ERRCODE_INVALID_BINARY_REPRESENTATION,

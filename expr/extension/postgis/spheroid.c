@@ -95,6 +95,7 @@ spheroid_recv(
     struct arena *a, struct str bytes, int32_t typmod, struct val *out)
 {
 	UNUSED(typmod);
+	out->null = false;
 	if (!spheroid_row_dec(a, arena_str(a, bytes), out))
 		return ERR(a, ERRCODE_INVALID_BINARY_REPRESENTATION,
 		    "invalid binary value of type spheroid");

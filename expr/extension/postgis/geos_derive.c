@@ -2,8 +2,13 @@
  * simplifications, polygons from lines, and tessellations. */
 #include <math.h>
 
+#include "expr/extension/postgis/float_box.h"
 #include "expr/extension/postgis/geos_job.h"
 #include "expr/extension/postgis/overlay.h"
+
+/* The simplifier of GEOS may never end once a square overflows. */
+#define COORDINATE_MAX 1e150
+#define FRACTION_MIN   1e-6
 
 static GEOSGeometry *
 input(struct geo_job *j)
@@ -75,6 +80,14 @@ GEO_JOB(oriented_envelope, "ST_OrientedEnvelope")
 
 GEO_JOB(simplify, "ST_SimplifyPreserveTopology")
 {
+	const struct geo_box safe = {
+	    -COORDINATE_MAX, -COORDINATE_MAX, COORDINATE_MAX, COORDINATE_MAX};
+	struct geo_box box;
+
+	if (ex_geo_bounds(j->shapes[0], &box) &&
+	    !ex_geo_box_covers(&safe, &box))
+		GEO_JOB_REJECT(
+		    j, "a coordinate is too large to simplify the geometry");
 	if (isnan(j->numbers[0]))
 		GEO_JOB_REJECT(j, "the tolerance must be a number");
 	if (!returns_empty(j, GEO_ANY))
@@ -144,6 +157,7 @@ ex_geo_polygonize(
 
 GEO_JOB(build_area, "ST_BuildArea")
 {
+	j->shapes[0]->has_m = false;
 	if (returns_empty(j, GEO_POLYGON))
 		return;
 	if (ex_geo_is_empty(GEO_RETURN(j, GEOSBuildArea, input(j))))
@@ -151,6 +165,15 @@ GEO_JOB(build_area, "ST_BuildArea")
 }
 
 /* ---- measures ---- */
+
+static double
+fraction_of(struct geo_job *j)
+{
+	if (!(j->numbers[0] >= FRACTION_MIN && j->numbers[0] <= 1))
+		GEO_JOB_REJECT(
+		    j, "the fraction must be between %g and 1", FRACTION_MIN);
+	return j->numbers[0];
+}
 
 /* An optional fraction asks for that subdivision of each segment. */
 #define DISTANCE(name, function, operation, is_densified)                      \
@@ -164,10 +187,10 @@ GEO_JOB(build_area, "ST_BuildArea")
 			return;                                                \
 		x = input(j);                                                  \
 		y = ex_geo_job_input(j, 1);                                    \
-		ex_geo_job_check(                                              \
-		    j, (is_densified) ? operation##Densify_r(j->geos, x, y,    \
-					    finite_number(j, "fraction"), &d)  \
-				      : operation##_r(j->geos, x, y, &d));     \
+		ex_geo_job_check(j, (is_densified)                             \
+					? operation##Densify_r(j->geos, x, y,  \
+					      fraction_of(j), &d)              \
+					: operation##_r(j->geos, x, y, &d));   \
 		j->scalar = val_double(EX_FLOAT8, d);                          \
 	}
 
@@ -239,9 +262,12 @@ voronoi(struct geo_job *j, bool only_edges)
 	if (j->n_shapes > 1 && !ex_geo_bounds(j->shapes[1], &box))
 		GEO_JOB_REJECT(
 		    j, "the geometry to extend to must not be empty");
-	if (j->n_shapes > 1)
+	if (j->n_shapes > 1) {
+		/* PostGIS takes the box that an index has. */
+		box = ex_geo_float_box(&box);
 		frame = ex_geo_to_geos(
 		    j, ex_geo_new_rectangle(j->arena, &box, NULL));
+	}
 	ex_geo_each_leaf(j->shapes[0], add_sites, &s);
 	j->wants_z = false;
 	if (s.line->n < 2)

@@ -284,12 +284,24 @@ read_node(struct geo_job *j, const GEOSGeometry *from, const struct geo *like)
 	return g;
 }
 
+static bool
+all_have_z(struct geo_job *j, const GEOSGeometry *g)
+{
+	if (!ex_geo_is_collection(kind_of(j, g)))
+		return GEOSisEmpty_r(j->geos, g) || GEOSHasZ_r(j->geos, g) == 1;
+	for (int i = 0; i < GEOSGetNumGeometries_r(j->geos, g); i++)
+		if (!all_have_z(j, GEOSGetGeometryN_r(j->geos, g, i)))
+			return false;
+	return true;
+}
+
 struct geo *
 ex_geo_from_geos(struct geo_job *j, const GEOSGeometry *g)
 {
 	return read_node(j, g,
 	    &(struct geo){.srid = running_of(j)->srid,
-		.has_z = j->wants_z && GEOSHasZ_r(j->geos, g) == 1});
+		.has_z = j->wants_z && !GEOSisEmpty_r(j->geos, g) &&
+			 all_have_z(j, g)});
 }
 
 struct geo *

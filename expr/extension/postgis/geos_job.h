@@ -99,7 +99,8 @@ void ex_geo_job_release(struct geo_job *j, uint32_t mark);
 const char *ex_geo_ring_fault(const struct geo *g);
 /* The job holds the result. M is dropped. */
 GEOSGeometry *ex_geo_to_geos(struct geo_job *j, const struct geo *g);
-/* The result has the SRID of the shapes, and Z if the job wants and g has it.
+/* The result has the SRID of the shapes, and Z if the job wants it and all
+ * parts have it.
  */
 struct geo *ex_geo_from_geos(struct geo_job *j, const GEOSGeometry *g);
 /* An empty geometry in two dimensions, with the SRID of the shapes. */

@@ -2,6 +2,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "expr/array/array.h"
 #include "expr/extension/postgis/boxes.h"
 #include "expr/extension/postgis/geos_job.h"
 #include "expr/extension/postgis/overlay.h"
@@ -27,6 +28,7 @@ grid_size_of(struct geo_job *j)
 		bool x_empty = ex_geo_is_empty(j->shapes[0]);                  \
 		bool y_empty = ex_geo_is_empty(j->shapes[1]);                  \
                                                                                \
+		j->keeps_empty_parts = true;                                   \
 		if (x_empty || y_empty)                                        \
 			j->shape = j->shapes[if_empty];                        \
 		else if (size < 0)                                             \
@@ -77,7 +79,19 @@ GEO_JOB(union_of_all, "ST_Union")
 	for (uint32_t i = 0; i < j->n_shapes; i++)
 		if (kind < j->shapes[i]->kind)
 			kind = j->shapes[i]->kind;
-	j->shape = ex_geo_job_empty(j, kind);
+	j->shape = j->n_shapes == 1 ? j->shapes[0] : ex_geo_job_empty(j, kind);
+}
+
+/* A single element comes back as it is. */
+BODY(union_of_array)
+{
+	uint32_t count;
+	const struct val *all = ex_array_values(ctx->arena, args[0], &count);
+
+	if (count != 1)
+		return union_of_all(ctx, args, n, out);
+	*out = all[0];
+	return NULL;
 }
 
 GEO_JOB(reduce_precision, "ST_ReducePrecision")
@@ -153,9 +167,12 @@ choose(struct geo_job *j, const char *name, const char *value,
 }
 
 static int
-segments_of(double n)
+segments_of(struct geo_job *j, double n)
 {
-	return n > INT32_MAX ? INT32_MAX : n >= 1 ? (int)n : 0;
+	if (4 * n > GEO_POINTS_MAX)
+		ex_geo_job_fail(
+		    j, ex_geo_too_many_points(j->arena, "ST_Buffer"));
+	return n >= 1 ? (int)n : 0;
 }
 
 static struct style
@@ -175,7 +192,7 @@ read_style(struct geo_job *j, bool is_buffer)
 	while (ex_geo_job_option(j, &name, &value))
 		if (strcmp(name, "quad_segs") == 0)
 			s.segments =
-			    segments_of((double)strtoll(value, NULL, 10));
+			    segments_of(j, (double)strtoll(value, NULL, 10));
 		else if (strcmp(name, "join") == 0)
 			s.join = choose(j, name, value, joins);
 		else if (strcmp(name, "mitre_limit") == 0 ||
@@ -189,7 +206,7 @@ read_style(struct geo_job *j, bool is_buffer)
 			GEO_JOB_REJECT(
 			    j, "invalid buffer parameter \"%s\"", name);
 	if (j->n_numbers > 1)
-		s.segments = segments_of(j->numbers[1]);
+		s.segments = segments_of(j, j->numbers[1]);
 	if (!isfinite(j->numbers[0]) || !isfinite(s.mitre_limit))
 		GEO_JOB_REJECT(j, "the distance and the mitre limit of a "
 				  "buffer must be finite");
@@ -239,7 +256,7 @@ add_offsets(struct geo_job *j, const struct geo *g, const struct style *s,
 	curve = ex_geo_from_geos(
 	    j, GEO_MAKE(j, GEOSOffsetCurve, ex_geo_to_geos(j, g), j->numbers[0],
 		   s->segments, s->join, s->mitre_limit));
-	if (curve->kind == GEO_LINESTRING)
+	if (curve->kind == GEO_LINESTRING && (curve->n || g == j->shapes[0]))
 		ex_geo_add_part(j->arena, lines, curve);
 	else
 		for (uint32_t i = 0; i < curve->n; i++)
@@ -347,7 +364,7 @@ static const struct ex_func funcs[] = {
 	FN_NAMES("geom1", "geom2")},
     {GEO_JOB_FN(2202106, "st_union", union_of_two, G, G, G, EX_FLOAT8),
 	FN_NAMES("geom1", "geom2", "gridsize")},
-    {GEO_JOB_FN(2202107, "st_union", union_of_all, G, GEOMETRY_ARRAY)},
+    {GEO_JOB_FN(2202107, "st_union", union_of_array, G, GEOMETRY_ARRAY)},
     {GEO_JOB_FN(2202108, "st_unaryunion", unary_union, G, G, EX_FLOAT8),
 	FN_NAMES("", "gridsize"), FN_DEFAULTS("-1")},
     {GEO_JOB_FN(

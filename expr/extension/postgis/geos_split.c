@@ -4,6 +4,7 @@
 
 #include "expr/extension/postgis/geos_job.h"
 #include "expr/extension/postgis/locate.h"
+#include "expr/extension/postgis/simplify.h"
 
 #define SUBDIVIDE_VERTICES_MIN 5
 /* Coincident vertices cannot be separated by any number of cuts. */
@@ -19,22 +20,21 @@ add_pieces(struct arena *a, struct geo *pieces, struct geo *g)
 			ex_geo_add_part(a, pieces, g->parts[i]);
 }
 
-/* The vertices from `first` to `last`. */
+/* The vertices from `first` to `last`, without repetitions. */
 static struct geo *
 section(struct arena *a, const struct geo *line, uint32_t first, uint32_t last)
 {
 	struct geo *g = ex_geo_new(a, GEO_LINESTRING, line);
 
-	g->n = last - first + 1;
-	g->points =
-	    arena_dup(a, line->points + first, g->n * sizeof *g->points);
+	for (uint32_t i = first; i <= last; i++)
+		ex_geo_add_distinct(a, g, line->points[i]);
 	return g;
 }
 
 /* ---- ST_Split ---- */
 
-/* Whether p lies on the segment, or is its own rounded projection onto it. If
- * so, sets the Z and M of p. */
+/* Whether p lies on the segment, exactly or after rounding. If so, sets the Z
+ * and M of p. */
 static bool
 lies_on(const struct geo_point v[2], struct geo_point *p)
 {
@@ -42,9 +42,8 @@ lies_on(const struct geo_point v[2], struct geo_point *p)
 	double r =
 	    ((p->x - v[0].x) * dx + (p->y - v[0].y) * dy) / (dx * dx + dy * dy);
 
-	if (!(r >= 0 && r <= 1) ||
-	    ((v[0].x + r * dx != p->x || v[0].y + r * dy != p->y) &&
-		!ex_geo_segments_meet(v, (struct geo_point[]){*p, *p})))
+	if (!(r >= 0 && r <= 1) || (ex_geo_cross(v[0], v[1], *p) != 0 &&
+				       ex_geo_orientation(v, v + 1, p) != 0))
 		return false;
 	p->z = v[0].z + r * (v[1].z - v[0].z);
 	p->m = v[0].m + r * (v[1].m - v[0].m);
@@ -66,9 +65,12 @@ cut_line(struct arena *a, const struct geo *line, struct geo_point p,
 		i++;
 	if (i == last)
 		return false;
-	halves[0] = section(a, line, 0, i + 1);
-	halves[1] = section(a, line, i + ex_geo_same_place(p, v[i + 1]), last);
-	halves[0]->points[i + 1] = halves[1]->points[0] = p;
+	halves[0] = section(a, line, 0, i);
+	ex_geo_add_distinct(a, halves[0], p);
+	halves[1] = ex_geo_new(a, GEO_LINESTRING, line);
+	ex_geo_add_point(a, halves[1], p);
+	while (++i <= last)
+		ex_geo_add_distinct(a, halves[1], v[i]);
 	return true;
 }
 
@@ -255,7 +257,7 @@ place_of_cut(const struct geo *g, bool along_x, double least, double most)
 		return middle;
 	ring = g->parts[0];
 	for (uint32_t i = 1; i < g->n; i++)
-		if (g->parts[i]->n > ring->n)
+		if (g->parts[i]->n >= ring->n)
 			ring = g->parts[i];
 	for (uint32_t i = 0; i < ring->n; i++) {
 		double at = along_x ? ring->points[i].x : ring->points[i].y;
@@ -266,25 +268,7 @@ place_of_cut(const struct geo *g, bool along_x, double least, double most)
 	return best > least && best < most ? best : middle;
 }
 
-/* Removes the vertices that lie on the segment between their neighbours. */
-static void
-straighten(struct geo *leaf, void *unused)
-{
-	struct geo_point *v = leaf->points;
-	uint32_t n = 1;
-
-	UNUSED(unused);
-	if (leaf->n < 3)
-		return;
-	for (uint32_t i = 1; i < leaf->n; i++)
-		if (i == leaf->n - 1 ||
-		    !ex_geo_segments_meet(
-			(struct geo_point[]){v[n - 1], v[i + 1]},
-			(struct geo_point[]){v[i], v[i]}))
-			v[n++] = v[i];
-	leaf->n = n;
-}
-
+/* The simplification removes collinear vertices. */
 static struct geo *
 part_in_box(
     const struct subdivision *s, const struct geo *g, const struct geo_box *box)
@@ -294,13 +278,14 @@ part_in_box(
 	GEOSGeometry *x = ex_geo_to_geos(j, g);
 	GEOSGeometry *y =
 	    ex_geo_to_geos(j, ex_geo_new_rectangle(j->arena, box, NULL));
-	struct geo *part = ex_geo_from_geos(
-	    j, s->grid_size >= 0
-		   ? GEO_MAKE(j, GEOSIntersectionPrec, x, y, s->grid_size)
-		   : GEO_MAKE(j, GEOSIntersection, x, y));
+	GEOSGeometry *common =
+	    s->grid_size >= 0
+		? GEO_MAKE(j, GEOSIntersectionPrec, x, y, s->grid_size)
+		: GEO_MAKE(j, GEOSIntersection, x, y);
+	struct geo *part = ex_geo_from_geos(j, common);
 
 	ex_geo_job_release(j, mark);
-	ex_geo_each_leaf(part, straighten, NULL);
+	(void)ex_geo_simplify(j->arena, part, 0, true);
 	return part;
 }
 

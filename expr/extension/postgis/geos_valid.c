@@ -63,15 +63,21 @@ BODY(is_valid)
 BODY(valid_reason)
 {
 	struct diagnosis d;
-	struct geo_box at;
+	struct geo_point at;
+	struct geo *place;
+	const char *z = "";
 
 	TRY(diagnose(ctx->arena, args, n, &d));
 	ex_set_str(out, d.reason.null ? STR(VALID) : d.reason.u.s);
 	if (n > 1 || d.place.null)
 		return NULL;
-	at = ex_geo_head(d.place).box;
-	ex_set_str(out, str_c(arena_printf(ctx->arena, "%.*s[%.15g %.15g]",
-			    STR_FMT(d.reason.u.s), at.xmin, at.ymin)));
+	place = ex_geo_decode(ctx->arena, d.place);
+	at = place->n ? place->points[0]
+		      : (struct geo_point){.x = NAN, .y = NAN};
+	if (place->has_z)
+		z = arena_printf(ctx->arena, " %.15g", at.z);
+	ex_set_str(out, str_c(arena_printf(ctx->arena, "%.*s[%.15g %.15g%s]",
+			    STR_FMT(d.reason.u.s), at.x, at.y, z)));
 	return NULL;
 }
 

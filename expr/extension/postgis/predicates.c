@@ -371,6 +371,7 @@ GEO_JOB(relate, "ST_Relate")
 {
 	int rule = j->n_numbers ? (int)j->numbers[0] : GEOSRELATE_BNR_OGC;
 
+	j->keeps_empty_parts = true;
 	j->scalar = val_str(EX_TEXT,
 	    ex_geo_job_text(
 		j, GEOSRelateBoundaryNodeRule_r(j->geos, ex_geo_job_input(j, 0),

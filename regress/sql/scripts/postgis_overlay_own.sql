@@ -1,0 +1,24 @@
+-- skaidb: bad input for the predicates and for GEOS gets class 22, and curves 0A000.
+create extension postgis;
+select ST_Contains('SRID=4326;POINT(0 0)'::geometry, 'POINT(0 0)');
+select ST_Union('SRID=4326;POINT(0 0)'::geometry, 'POINT(0 0)');
+select ST_Relate('POINT(0 0)', 'POINT(0 0)', 'T*');
+select ST_RelateMatch('x', '*********');
+select ST_Buffer('POINT(0 0)'::geometry, 1, 'endcap=pointed');
+select ST_Buffer('POINT(0 0)'::geometry, 1, 'quad_segs');
+select ST_Buffer('POINT(0 0)'::geometry, 1, 2000000000);
+select ST_Buffer('POINT(0 0)'::geometry, 'NaN'::float8);
+select ST_ConvexHull(ST_Point('Infinity', 0));
+select ST_SimplifyPreserveTopology('POLYGON((0 0,1 -5,1e308 -2,1e30 0,0 0))', 3);
+select ST_HausdorffDistance('POINT(0 0)', 'LINESTRING(0 0,1 1)', 1e-9);
+select ST_OffsetCurve('POINT(0 0)', 1);
+select ST_Split('POINT(0 0)', 'POINT(0 0)');
+select ST_Split('LINESTRING(0 0,4 4)', 'LINESTRING(1 1,2 2)');
+select ST_Subdivide('POINT(0 0)', 4);
+select ST_Centroid('CIRCULARSTRING(0 0,1 1,2 0)'::geometry);
+select ST_Intersects('CIRCULARSTRING(0 0,1 1,2 0)'::geometry, 'POINT(1 1)');
+-- A line without length still has a place.
+select ST_Intersects('LINESTRING(1 1,1 1)'::geometry, 'LINESTRING(0 0,2 2)');
+-- A ring that is not closed.
+select ST_IsValidReason(g), ST_Area(ST_MakeValid(g)) from (select ('0103000000010000000300000000000000000000000000000000000000'
+  '00000000000000400000000000000000' '00000000000000400000000000000040')::geometry g) s;

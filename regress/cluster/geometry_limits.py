@@ -13,13 +13,15 @@ from claims import check, claim, equal, wait_for
 TANGLE = """(select ST_MakeLine(ST_Point(1000 * sin(i * 1.1), 1000 * sin(i * 1.7))
     order by i) from generate_series(1, 900) i)"""
 AT_GATEWAY = f"select ST_NPoints(ST_Buffer({TANGLE}, 0.001))"
-AT_NODES = "select count(*) from {} where ST_NPoints(ST_Buffer(g, 0.001)) > 0"
+AT_NODES = "select count(*) from {} ST_NPoints(ST_Buffer(g, 0.001)) > 0"
 QUICK = "select ST_NPoints(ST_Buffer(ST_Point(0, 0), 1, 2))"
-COSTLY = AT_GATEWAY, AT_NODES.format("spread"), AT_NODES.format("single"), \
-    "update single set g = ST_Buffer(g, 0.001) where k = 1"
+COSTLY = (AT_GATEWAY, AT_NODES.format("spread where"),
+          AT_NODES.format("single where k = 1 and"),
+          "update spread set g = ST_Buffer(g, 0.001) where k = 1")
 CALLS_MAX = 32
 
 cluster = None
+cursors = []  # A connection holds its running cursor only weakly.
 
 
 def before():
@@ -29,17 +31,18 @@ def before():
     cluster = Cluster(nodes=3, gateways=1, groups=4, sharding="hash")
     cluster.query(f"""create extension postgis;
         create table spread (k int primary key, g geometry);
-        create table single (k int primary key, g geometry) with (shards = 1);
+        create table single (k int, i int, g geometry, primary key (k, i))
+            with (distribute_by = (k));
         insert into spread select k, {TANGLE} from generate_series(1, 8) k;
-        insert into single values (1, {TANGLE})""")
+        insert into single values (1, 1, {TANGLE})""")
 
 
 def start(sql):
     connection = psycopg2.connect(cluster.connect().dsn, async_=True)
     finish(connection)
-    cursor = connection.cursor()
-    cursor.execute(sql)
-    return cursor
+    cursors.append(connection.cursor())
+    cursors[-1].execute(sql)
+    return connection
 
 
 def finish(connection):
@@ -67,7 +70,7 @@ def all_is_quiet():
 @claim
 def a_cancel_ends_the_call_within_a_second():
     for sql in COSTLY:
-        running = start(sql).connection
+        running = start(sql)
         wait_for(lambda: computing(cluster.gateways), 20, "the gateway's sandbox runs")
         begun = time.monotonic()
         running.cancel()
@@ -80,7 +83,7 @@ def a_cancel_ends_the_call_within_a_second():
 def other_sessions_are_served_meanwhile():
     # There are more of them than the gateway has threads.
     others = [cluster.connect().cursor() for _ in range(20)]
-    running = start(AT_GATEWAY).connection
+    running = start(AT_GATEWAY)
     wait_for(lambda: computing(cluster.gateways), 20, "the sandbox runs")
     for cursor in others:
         cursor.execute(QUICK + " from single where k = 1")
@@ -114,7 +117,7 @@ def the_memory_of_the_library_is_bounded():
 def the_number_of_children_is_bounded():
     slow = "select ST_HausdorffDistance(g, g, 0.0001) from single"
     gateway = cluster.gateways[0]
-    running = [start(slow).connection for _ in range(CALLS_MAX + 6)]
+    running = [start(slow) for _ in range(CALLS_MAX + 6)]
     wait_for(lambda: len(gateway.children()) >= CALLS_MAX, 60, "the children start")
     for connection in reversed(running):
         check(len(gateway.children()) <= CALLS_MAX)

@@ -1,5 +1,6 @@
 -- skaidb: bad input for the predicates and for GEOS gets class 22, and curves 0A000.
 create extension postgis;
+\set VERBOSITY sqlstate
 select ST_Contains('SRID=4326;POINT(0 0)'::geometry, 'POINT(0 0)');
 select ST_Union('SRID=4326;POINT(0 0)'::geometry, 'POINT(0 0)');
 select ST_Relate('POINT(0 0)', 'POINT(0 0)', 'T*');
@@ -22,3 +23,6 @@ select ST_Intersects('LINESTRING(1 1,1 1)'::geometry, 'LINESTRING(0 0,2 2)');
 -- A ring that is not closed.
 select ST_IsValidReason(g), ST_Area(ST_MakeValid(g)) from (select ('0103000000010000000300000000000000000000000000000000000000'
   '00000000000000400000000000000000' '00000000000000400000000000000040')::geometry g) s;
+-- Rounding must not put a point on a line.
+select k, ST_Intersects('LINESTRING(-12 -12,24 24)', ST_Point(0.5, 0.5 + k * 2::float8 ^ -53)),
+    ST_Contains('POLYGON((-12 -12,24 24,-12 24,-12 -12))', ST_Point(0.5, 0.5 + k * 2::float8 ^ -53)) from generate_series(-1, 1) k;

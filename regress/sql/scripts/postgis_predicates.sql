@@ -21,10 +21,6 @@ select rule, ST_Relate('MULTILINESTRING((0 0,1 1),(1 1,2 0))', 'POINT(1 1)', rul
 select ST_RelateMatch('101202FFF', 'TTTTTTFFF'), ST_RelateMatch('101202FFF', 'TTTTTTTFF'), ST_RelateMatch('101', '1*1F*****');
 select ST_Intersects('POINT(0 0)', 'LINESTRING(-1 0,1 0)'), ST_Covers('POINT(0 0)', 'POINT(0 1)'), ST_Within(null, 'POINT(0 0)');
 
--- Rounding must not put a point on a line.
-select k, ST_Intersects('LINESTRING(-12 -12,24 24)', ST_Point(0.5, 0.5 + k * 2::float8 ^ -53)),
-    ST_Contains('POLYGON((-12 -12,24 24,-12 24,-12 -12))', ST_Point(0.5, 0.5 + k * 2::float8 ^ -53)) from generate_series(-1, 1) k;
-
 -- Prepared arguments: combs of many edges, with holes, against a grid.
 create table comb as select n, ST_Multi(ST_MakePolygon(ST_MakeLine(array[ST_Point(40, -3), ST_Point(0, -3)] ||
     array(select ST_Point(i / 4.0, i * n % 17) from generate_series(0, 160) i order by i) || ST_Point(40, -3)),

@@ -2,6 +2,7 @@
 #include "base/order.h"
 #include "cluster/catalog.h"
 #include "cluster/system_column.h"
+#include "cluster/temporal.h"
 
 const struct cl_column *
 cl_table_column(const struct cl_table *t, struct str name)
@@ -49,19 +50,9 @@ primary_index(const struct cl_catalog *c, uint32_t table)
 	return x;
 }
 
-bool
-cl_table_primary(const struct cl_catalog *c, const struct cl_table *t,
-    struct cl_primary *out)
+static bool
+describe_primary(const struct cl_index *x, struct cl_primary *out)
 {
-	const struct cl_index *x;
-
-	*out = (struct cl_primary){.name = t->pkey_name};
-	if (cl_table_has_key(t)) {
-		out->n = t->n_pkey;
-		memcpy(out->columns, t->pkey, t->n_pkey * sizeof *t->pkey);
-		return true;
-	}
-	x = primary_index(c, t->id);
 	if (!x)
 		return false;
 	out->index = x;
@@ -70,6 +61,38 @@ cl_table_primary(const struct cl_catalog *c, const struct cl_table *t,
 	for (uint32_t i = 0; i < x->n_columns; i++)
 		out->columns[i] = x->columns[i].column;
 	return true;
+}
+
+bool
+cl_table_primary(const struct cl_catalog *c, const struct cl_table *t,
+    struct cl_primary *out)
+{
+	*out = (struct cl_primary){.name = t->pkey_name};
+	if (cl_table_has_key(t)) {
+		out->n = t->n_pkey;
+		memcpy(out->columns, t->pkey, t->n_pkey * sizeof *t->pkey);
+		return true;
+	}
+	return describe_primary(primary_index(c, t->id), out);
+}
+
+const struct cl_index *
+cl_temporal_primary(const struct cl_catalog *c, const struct cl_table *t)
+{
+	const struct cl_index *x;
+
+	for (size_t at = 0; (x = cl_index_each(c, t->id, &at));)
+		if (x->temporal == 'p' && !x->copy_of)
+			break;
+	return x;
+}
+
+bool
+cl_declared_primary(const struct cl_catalog *c, const struct cl_table *t,
+    struct cl_primary *out)
+{
+	return cl_table_primary(c, t, out) ||
+	       describe_primary(cl_temporal_primary(c, t), out);
 }
 
 bool

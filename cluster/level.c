@@ -200,6 +200,10 @@ cl_function_level(uint64_t id)
 	/* The ciphers and PGP functions of pgcrypto came with that level. */
 	if (id >= 2170000 && id <= 2170099)
 		return CL_FEATURE_POSTGRES_18;
+	/* The regular expressions of pg_unicode_fast. */
+	if (id >= CL_UTF8_VARIANTS + 1420100 &&
+	    id <= CL_UTF8_VARIANTS + 1420199)
+		return CL_FEATURE_POSTGRES_18;
 	if (is_listed(newer, sizeof newer / sizeof *newer, id))
 		return CL_FEATURE_NEWER_FUNCTIONS;
 	if (is_of_turkic_citext(id) || id >= CL_TURKIC_VARIANTS)

@@ -9,6 +9,7 @@
 #include "expr/register.h"
 #include "expr/resolve_parts.h"
 #include "expr/scalar/fault.h"
+#include "expr/text/regexp_int.h"
 
 #define AREA(name) &ex_funcs_##name,
 static const struct ex_funcs *const areas[] = {
@@ -80,7 +81,8 @@ index_one(const struct ex_func *f)
 	ASSERT(f->n_args <= EX_ARGS_MAX && f->n_opt <= f->n_args);
 	ASSERT(!f->fn != !f->set);
 	ASSERT(f->volatility != EX_VOLATILE || !(f->properties & EX_SAFE));
-	if (f->properties & (EX_BY_COLLATION | EX_BY_LOCALE))
+	if (f->properties & (EX_BY_COLLATION | EX_BY_LOCALE) ||
+	    f->id - EX_UNICODE_ID < EX_UNICODE_IDS)
 		variant_of[n_all] = add_variant(f, EX_UTF8_VARIANTS);
 	if (f->properties & EX_BY_LOCALE)
 		(void)add_variant(f, EX_TURKIC_VARIANTS);

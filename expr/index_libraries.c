@@ -47,7 +47,8 @@ of_function(const struct ex_func *f)
 	if ((f->id >= EX_FN_COLLATED_LOWER && f->id <= EX_FN_COLLATED_FOLD) ||
 	    (f->id >= EX_FN_WITH_LOCALE(EX_FN_COLLATED_LOWER) &&
 		f->id <= EX_FN_EQUALITY_KEYS) ||
-	    f->id - EX_UNICODE_ID < EX_UNICODE_IDS || f->id == EX_FN_ORDER_KEY)
+	    ex_plain_id(f) - EX_UNICODE_ID < EX_UNICODE_IDS ||
+	    f->id == EX_FN_ORDER_KEY)
 		return EX_LIBRARY_ICU;
 	for (size_t i = 0; i < sizeof users / sizeof *users; i++)
 		if (strstr(f->name, users[i].part))

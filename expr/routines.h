@@ -8,7 +8,7 @@
 struct cl_routine;
 struct ex_role_switch;
 
-/* How a subscription's session changes its role (sql/constraint/author.h). */
+/* How a session changes its role for stored code (sql/constraint/author.h). */
 struct ex_authors {
 	/* The role that is to run the code of a table with this owner. For 0,
 	 * and inside a routine, that is the current role. */
@@ -39,8 +39,8 @@ struct ex_routines {
 	/* The innermost running routine, or NULL. May be NULL. */
 	const struct cl_routine *(*running)(
 	    const struct ex_routines *self, void *arg);
-	/* Changes the role as SECURITY DEFINER does. May be NULL. */
-	const struct ex_authors *definers;
+	/* A table's code runs as its owner, as in a subscription. */
+	bool as_owners;
 };
 
 static inline uint32_t

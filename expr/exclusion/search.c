@@ -4,6 +4,7 @@
 
 #include "base/ordered_map.h"
 #include "cluster/key.h"
+#include "cluster/msg.h"
 #include "expr/array/item.h"
 #include "expr/exclusion/footprint.h"
 #include "expr/inverted/box.h"
@@ -335,6 +336,40 @@ ex_conflict_begin(struct ex_conflict_search *s, struct str key)
 		return;
 	buf_str(&s->footprint, footprint);
 	buf_str(&s->from, s->bucket);
+}
+
+uint32_t
+ex_overlap_ranges(struct arena *a, struct str key, struct cl_key_range *out)
+{
+	const size_t at = EX_FOOTPRINT_HEAD;
+	struct ex_conflict_search s;
+	struct ex_box_point own;
+
+	_Static_assert(
+	    EX_OVERLAP_RANGES == EX_BOX_CLASS_MAX + 1, "one a class");
+	ex_conflict_init(&s, a, 0);
+	ex_conflict_begin(&s, key);
+	arena_free(s.scratch);
+	if (!s.from.len || tests_offset(buf_view(&s.footprint)) == at) {
+		*out = (struct cl_key_range){
+		    s.bucket, cl_key_after_prefix(a, s.bucket)};
+		return 1;
+	}
+	own = point_at(buf_view(&s.footprint), at);
+	for (uint8_t scale = 0; scale <= EX_BOX_CLASS_MAX; scale++) {
+		const uint64_t most = ex_box_longest(scale);
+
+		buf_set(&s.target, str_of(s.footprint.p, at + 1));
+		buf_u8(&s.target, scale);
+		buf_be64(&s.target, own.lower > most ? own.lower - most : 0);
+		seek_to(&s, buf_view(&s.target));
+		out[scale].start = arena_str(a, buf_view(&s.from));
+		s.target.len -= sizeof own.lower;
+		buf_be64(&s.target, own.upper);
+		seek_past(&s, buf_view(&s.target));
+		out[scale].end = arena_str(a, buf_view(&s.from));
+	}
+	return EX_OVERLAP_RANGES;
 }
 
 void

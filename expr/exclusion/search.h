@@ -33,6 +33,13 @@ void ex_conflict_skip(struct ex_conflict_search *s, struct str key);
 bool ex_conflict_next(struct ex_conflict_search *s, ex_key_seek *seek,
     void *set, struct str *found);
 
+/* Sets ranges, in `a`, that hold all keys whose first interval overlaps that of
+ * this key, and few others. Returns their number. The key has no prefix. */
+#define EX_OVERLAP_RANGES 33u
+struct cl_key_range;
+uint32_t ex_overlap_ranges(
+    struct arena *a, struct str key, struct cl_key_range *out);
+
 /* Whether two keys without a prefix differ only in their owners. They then
  * conflict with the same other entries. */
 bool ex_conflict_alike(struct arena *a, struct str x, struct str y);

@@ -18,7 +18,9 @@ enum ex_are_flag {
 	EX_ARE_BASIC = 32,
 	EX_ARE_EXTENDED = 64,
 	EX_ARE_UNICODE = 128, /* classes and case are ICU's */
-	EX_ARE_UTF8 = 256     /* they are those of C.UTF-8 */
+	EX_ARE_UTF8 = 256,    /* they are those of C.UTF-8 */
+	/* With EX_ARE_UNICODE: classes are those of pg_unicode_fast. */
+	EX_ARE_PROPERTIES = 512
 };
 /* Applies one option letter to *flags; false if it is not an option. */
 bool ex_are_option(char letter, unsigned *flags);

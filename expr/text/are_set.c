@@ -87,6 +87,35 @@ in_utf8_class(enum are_class which, uint32_t c)
 	}
 }
 
+/* By the properties that Unicode's regular expressions recommend (UTS #18). */
+static bool
+has_property(enum are_class which, UChar32 c)
+{
+	switch (which) {
+	case ARE_ALNUM:
+	case ARE_WORD:
+		return u_hasBinaryProperty(c, UCHAR_POSIX_ALNUM);
+	case ARE_ALPHA:
+		return u_isUAlphabetic(c);
+	case ARE_DIGIT:
+		return u_isdigit(c);
+	case ARE_GRAPH:
+		return u_hasBinaryProperty(c, UCHAR_POSIX_GRAPH);
+	case ARE_LOWER:
+		return u_isULowercase(c);
+	case ARE_PRINT:
+		return u_hasBinaryProperty(c, UCHAR_POSIX_PRINT);
+	case ARE_PUNCT:
+		return u_ispunct(c);
+	case ARE_SPACE:
+		return u_isUWhiteSpace(c);
+	case ARE_UPPER:
+		return u_isUUppercase(c);
+	default:
+		return false;
+	}
+}
+
 bool
 ex_are_in_class(enum are_class which, uint32_t c, unsigned flags)
 {
@@ -99,6 +128,8 @@ ex_are_in_class(enum are_class which, uint32_t c, unsigned flags)
 		return in_utf8_class(which, c);
 	if (c > (unicode ? 0x10ffffu : 0x7fu))
 		return false;
+	if ((c > 0x7f || which == ARE_SPACE) && flags & EX_ARE_PROPERTIES)
+		return has_property(which, u);
 	switch (which) {
 	case ARE_ALNUM:
 		return u_isalnum(u);

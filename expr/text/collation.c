@@ -900,7 +900,56 @@ fold_simply(UChar *to, int32_t size, const UChar *from, int32_t len,
 	return n;
 }
 
-#define CASEFOLD(fname, fn)                                                    \
+/* Whether a cased letter comes next from `at` in that direction, apart from
+ * characters that case ignores. */
+static bool
+adjoins_cased(const UChar *s, int32_t len, int32_t at, bool forward)
+{
+	while (forward ? at < len : at > 0) {
+		UChar32 c;
+
+		if (forward)
+			U16_NEXT(s, at, len, c);
+		else
+			U16_PREV(s, 0, at, c);
+		if (!u_hasBinaryProperty(c, UCHAR_CASE_IGNORABLE))
+			return u_hasBinaryProperty(c, UCHAR_CASED);
+	}
+	return false;
+}
+
+/* A word is a run of letters and digits, and mappings are the full ones. */
+static int32_t
+title_runs(UChar *to, int32_t size, const UChar *from, int32_t len,
+    const char *locale, UErrorCode *status)
+{
+	enum { SIGMA = 0x3a3, FINAL_SIGMA = 0x3c2 };
+	bool in_word = false;
+	int32_t n = 0;
+
+	for (int32_t i = 0; i < len && U_SUCCESS(*status);) {
+		const int32_t at = i;
+		bool alnum, first;
+		UChar32 c;
+
+		U16_NEXT(from, i, len, c);
+		alnum = u_hasBinaryProperty(c, UCHAR_POSIX_ALNUM);
+		first = !at || alnum != in_word;
+		in_word = alnum;
+		if (c < 0x80)
+			to[n++] = (UChar)(first ? u_toupper(c) : u_tolower(c));
+		else if (!first && c == SIGMA &&
+			 adjoins_cased(from, len, at, false) &&
+			 !adjoins_cased(from, len, i, true))
+			to[n++] = FINAL_SIGMA;
+		else
+			n += (first ? to_title : u_strToLower)(to + n, size - n,
+			    from + at, i - at, locale, status);
+	}
+	return n;
+}
+
+#define ROOT_MAPPING(fname, fn)                                                \
 	BODY(fname)                                                            \
 	{                                                                      \
 		UNUSED(n);                                                     \
@@ -908,8 +957,9 @@ fold_simply(UChar *to, int32_t size, const UChar *from, int32_t len,
 		    (struct val[]){args[0], val_str(EX_TEXT, STR("und"))}, fn, \
 		    out);                                                      \
 	}
-CASEFOLD(simple_casefold, fold_simply)
-CASEFOLD(full_casefold, fold_fully)
+ROOT_MAPPING(simple_casefold, fold_simply)
+ROOT_MAPPING(full_casefold, fold_fully)
+ROOT_MAPPING(full_initcap, title_runs)
 
 /* The binder replaces the call if its argument has another collation. */
 BODY(collation_for)
@@ -941,6 +991,8 @@ static const struct ex_func funcs[] = {
     FN(EX_FN_SIMPLE_CASEFOLD, "skaidb.collated_casefold", simple_casefold, TXT,
 	TXT),
     FN(EX_FN_FULL_CASEFOLD, "skaidb.collated_full_casefold", full_casefold, TXT,
+	TXT),
+    FN(EX_FN_FULL_INITCAP, "skaidb.collated_full_initcap", full_initcap, TXT,
 	TXT),
     FN_NULLS(EX_FN_COLLATION_FOR, "pg_collation_for", collation_for, EX_STABLE,
 	TXT, EX_ANY),

@@ -113,6 +113,8 @@ int ex_icu_version(void);
 /* casefold() by Unicode's simple or full mapping. Both take only the text. */
 #define EX_FN_SIMPLE_CASEFOLD (CL_FUNCTIONS_18_FROM + 12)
 #define EX_FN_FULL_CASEFOLD   (CL_FUNCTIONS_18_FROM + 13)
+/* initcap() under pg_unicode_fast */
+#define EX_FN_FULL_INITCAP (CL_FUNCTIONS_18_FROM + 25)
 /* The variant of one of these that takes an ICU locale instead of a number. */
 #define EX_FN_WITH_LOCALE(id) ((id) + 2080000u - EX_FN_COLLATION_KEY)
 #define EX_FN_COLLATION_FOR   3162u /* the binder computes it */

@@ -34,9 +34,7 @@ ex_regexp_options(
 {
 	bool g = false;
 
-	*flags = ex_is_unicode_call(ctx) ? EX_ARE_UNICODE
-		 : ex_call_is_utf8(ctx)  ? EX_ARE_UTF8
-					 : 0;
+	*flags = ex_regexp_classes(ctx->call->u.func);
 	for (size_t i = 0; i < letters.len; i++) {
 		char c = letters.p[i];
 

@@ -7,7 +7,8 @@
 
 /* A function whose result depends on the collation has two table lines in a
  * row: the one that SQL names, and its variant for the collations that use
- * ICU's classes. The binder chooses between them (ex_unicode_variant). */
+ * ICU's classes. The binder chooses between them (ex_unicode_variant). The
+ * second serves pg_unicode_fast under its id plus EX_UTF8_VARIANTS. */
 #define EX_UNICODE_PREFIX "skaidb_unicode_"
 #define EX_UNICODE_ID     1420100u /* the variants are numbered from here */
 #define EX_UNICODE_IDS    100u
@@ -29,7 +30,16 @@
 static inline bool
 ex_is_unicode_call(const struct ex_ctx *ctx)
 {
-	return ctx->call->u.func->id - EX_UNICODE_ID < EX_UNICODE_IDS;
+	return ex_plain_id(ctx->call->u.func) - EX_UNICODE_ID < EX_UNICODE_IDS;
+}
+
+/* The flags for the classes of characters that a function's variant has. */
+static inline unsigned
+ex_regexp_classes(const struct ex_func *f)
+{
+	if (ex_plain_id(f) - EX_UNICODE_ID >= EX_UNICODE_IDS)
+		return ex_is_utf8_variant(f) ? EX_ARE_UTF8 : 0;
+	return EX_ARE_UNICODE | (ex_is_utf8_variant(f) ? EX_ARE_PROPERTIES : 0);
 }
 
 /* Reads option letters; 22023 for an unknown one. If `global` is NULL the

@@ -19,6 +19,15 @@ follow_role(struct gw_session *s, const struct sql_env *shared)
 	ex->schema = gw_identity_schema(s, env);
 }
 
+void
+gw_follow_settings(struct sql_env *env)
+{
+	struct gw_session *s = gw_session_of(env->ex->arg);
+
+	gw_session_settings_changed(s);
+	follow_role(s, env);
+}
+
 static struct err *
 run_as(const struct sql_env *env, uint32_t owner, enum gw_context context,
     gw_owner_action *action, void *arg)

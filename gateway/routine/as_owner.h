@@ -22,6 +22,8 @@ struct err *gw_run_restricted(
 /* The same for a copy of a portal's environment. */
 struct err *gw_run_restricted_in(
     struct sql_env *env, uint32_t owner, gw_owner_action *action, void *arg);
+/* Makes `env` follow a search path that such an action has set. */
+void gw_follow_settings(struct sql_env *env);
 
 /* 42501 inside a security-restricted operation; `what` follows "cannot". */
 struct err *gw_restricted_refuse(struct gw_portal *p, const char *what);

@@ -140,9 +140,9 @@ running_ev(const struct ex_routines *self, void *arg)
 }
 
 const struct ex_routines gw_routines = {call_ev, &set_of_results,
-    gw_admit_builtin, NULL, version_ev, running_ev, &gw_definers};
+    gw_admit_builtin, &gw_authors, version_ev, running_ev, false};
 const struct ex_routines gw_applied_routines = {call_ev, &set_of_results,
-    gw_admit_builtin, &gw_authors, version_ev, running_ev, NULL};
+    gw_admit_builtin, &gw_authors, version_ev, running_ev, true};
 
 static struct err *
 refuse_effects(void *arg, struct arena *a, unsigned properties)

@@ -115,17 +115,6 @@ gw_not_null_by_oid(struct arena *a, const struct sql_env *env, uint32_t oid)
 	return STR_NONE;
 }
 
-const struct cl_index *
-gw_temporal_primary(const struct cl_catalog *c, const struct cl_table *t)
-{
-	const struct cl_index *x;
-
-	for (size_t at = 0; (x = cl_index_each(c, t->id, &at));)
-		if (x->temporal == 'p' && !x->copy_of)
-			break;
-	return x;
-}
-
 bool
 gw_check_is_portable(const struct cl_check *c, const struct expr *condition)
 {

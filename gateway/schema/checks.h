@@ -28,11 +28,6 @@ struct str gw_not_null_name(
 struct str gw_not_null_by_oid(
     struct arena *a, const struct sql_env *env, uint32_t oid);
 
-/* The primary key with WITHOUT OVERLAPS, or NULL. cl_table_primary leaves it
- * out, because it does not tell rows apart by equality. */
-const struct cl_index *gw_temporal_primary(
-    const struct cl_catalog *c, const struct cl_table *t);
-
 struct expr;
 /* Whether a session of another role, with other settings, gets the same
  * verdict, and runs no user's code for it. */

@@ -19,7 +19,7 @@ gw_applies_as_owners(const struct gw_session *s)
 	return s->login && s->login->as_table_owners;
 }
 
-/* ---- the roles of a subscription ---- */
+/* ---- the roles of a subscription, and of a deferred trigger ---- */
 
 /* Whether a table's code has issued the running statement. */
 static bool
@@ -43,11 +43,16 @@ role_for_ev(void *arg, uint32_t owner)
 }
 
 /* One role's settings must not reach the code of the next. Custom parameters
- * stay, because triggers pass values to their deferred calls in them. */
+ * stay, because triggers pass values to their deferred calls in them. Any other
+ * session changes only its role, as for SECURITY DEFINER. */
 static void
 become(struct gw_session *s, uint32_t definer, unsigned context)
 {
-	if (gw_identity_set_definer(s, definer))
+	const uint32_t was = gw_identity_set_definer(s, definer);
+
+	if (!gw_applies_as_owners(s))
+		return;
+	if (was)
 		gw_settings_reset_built_in(s->settings);
 	gw_identity_set_context(s, context);
 }
@@ -72,7 +77,7 @@ enter_role_ev(void *arg, struct arena *a, uint32_t role)
 	was = NEW(a, struct ex_role_switch);
 	*was = (struct ex_role_switch){.definer = gw_identity_definer(s),
 	    .context = gw_identity_context(s),
-	    .interrupts = inside_code(s)};
+	    .interrupts = gw_applies_as_owners(s) && inside_code(s)};
 	if (was->interrupts)
 		was->settings = gw_settings_mark(s->settings);
 	/* The restriction also protects the mark. */
@@ -108,47 +113,6 @@ user_ev(void *arg)
 
 const struct ex_authors gw_authors = {
     role_for_ev, enter_role_ev, leave_role_ev, user_ev};
-
-/* ---- the role of a deferred trigger ---- */
-
-static uint32_t
-current_role_ev(void *arg, uint32_t owner)
-{
-	(void)owner;
-	return gw_session_of(arg)->role;
-}
-
-static struct ex_role_switch *
-enter_definer_ev(void *arg, struct arena *a, uint32_t role)
-{
-	struct gw_session *s = gw_session_of(arg);
-	struct ex_role_switch *was;
-
-	if (role == s->role)
-		return NULL;
-	was = NEW(a, struct ex_role_switch);
-	was->definer = gw_identity_set_definer(s, role);
-	if (s->stmt) {
-		was->as_role = s->stmt->as_role;
-		s->stmt->as_role = s->superuser ? 0 : role;
-	}
-	gw_session_settings_changed(s);
-	return was;
-}
-
-static void
-leave_definer_ev(void *arg, struct ex_role_switch *was)
-{
-	struct gw_session *s = gw_session_of(arg);
-
-	(void)gw_identity_set_definer(s, was->definer);
-	if (s->stmt)
-		s->stmt->as_role = was->as_role;
-	gw_session_settings_changed(s);
-}
-
-const struct ex_authors gw_definers = {
-    current_role_ev, enter_definer_ev, leave_definer_ev, user_ev};
 
 static const struct sql_name *
 target_of(const struct sql_stmt *stmt)

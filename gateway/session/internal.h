@@ -22,7 +22,7 @@ bool gw_session_upgrades(const struct gw_session *s);
 
 /* Whether the session is that of a subscription without run_as_owner. */
 bool gw_applies_as_owners(const struct gw_session *s);
-extern const struct ex_authors gw_authors, gw_definers;
+extern const struct ex_authors gw_authors;
 /* Called before a statement is bound. If it is a subscription's, the session
  * starts a security-restricted operation as the owner of the statement's table,
  * which lasts until the subscription's next statement. */

@@ -1185,7 +1185,7 @@ gw_settings_report(struct gw_settings *s,
 	for (size_t i = 0; i < gw_setting_count; i++) {
 		struct value *v = &s->values[i];
 
-		if (!(gw_setting_table[i].flags & SETTING_REPORT))
+		if (!gw_setting_is_reported(i, gw_settings_derived(s)))
 			continue;
 		if (v->reported.p && strcmp(v->reported.p, v->now.p) == 0)
 			continue;

@@ -16,7 +16,8 @@ enum setting_kind {
 	SETTING_TEXT
 };
 
-#define SETTING_REPORT    1u /* ParameterStatus */
+#define SETTING_REPORT    1u   /* ParameterStatus */
+#define SETTING_REPORT_18 512u /* the same, from version 18 on */
 #define SETTING_READONLY  2u
 #define SETTING_LIST      4u   /* SET x = a, b joins with commas */
 #define SETTING_SUPERUSER 64u  /* only superusers may set it */
@@ -67,5 +68,12 @@ void gw_datestyle_parse(
     const char *text, enum ex_datestyle *style, enum ex_dateorder *order);
 /* Returns false unless the text is one of the spellings of a Boolean. */
 bool gw_setting_parse_bool(const char *text, bool *out);
+
+static inline bool
+gw_setting_is_reported(size_t i, const struct gw_derived *d)
+{
+	return gw_setting_table[i].flags &
+	       (SETTING_REPORT | (d->postgres >= 18 ? SETTING_REPORT_18 : 0));
+}
 
 #endif

@@ -692,7 +692,7 @@ const struct setting gw_setting_table[] = {
 	"With \"view\" in this list, statements cannot use users' views."),
     TEXT("role", "none", SETTING_READONLY, "Sets the current role."),
     BOOL("row_security", "on", "Enable row security."),
-    TEXT("search_path", "\"$user\", public", SETTING_LIST,
+    TEXT("search_path", "\"$user\", public", SETTING_LIST | SETTING_REPORT_18,
 	"Sets the schema search order for names that are not "
 	"schema-qualified."),
     UNUSED(REAL, "seq_page_cost", "1", 0, DBL_MAX),

@@ -144,6 +144,29 @@ def two_of_five_report_lost_shards_and_their_orphans_can_be_mended():
 
 
 @claim
+def a_foreign_key_with_a_period_is_left_to_validate():
+    with Cluster(nodes=2, gateways=1, groups=8) as c:
+        c.wait_voters(2)
+        c.query("alter database postgres set skaidb.postgres_version = 18")
+        c.query("create extension btree_gist")
+        c.query("create table price (id int, valid int4range,"
+                " primary key (id, valid without overlaps)) with (nodes = ['skai1'])")
+        c.query("create table sale (id int, during int4range, foreign key"
+                " (id, period during) references price) with (nodes = ['skai2'])")
+        c.query("insert into price values (1, '[0,9)')")
+        c.query("insert into sale values (1, '[3,5)')")
+        settle(c, 2)
+        steps = Procedure(c, 2)
+        steps.prepare()
+        report = steps.confirm()
+        says(report, "sale_id_during_fkey", "cannot be checked offline")
+        remedy, = re.findall("then run: (.*)", report)
+        equal(c.refusal(remedy).pgcode, "23503")
+        c.query("insert into price values (1, '[0,9)')")
+        c.query(remedy)
+
+
+@claim
 def survivors_of_different_times_have_duplicates_that_can_be_mended():
     with Cluster(nodes=2, gateways=1, groups=8) as c:
         c.wait_voters(2)

@@ -1,5 +1,6 @@
 /* GROUP BY and grouping sets, and the check that a grouped query uses only
  * grouped columns outside its aggregates. */
+#include "cluster/temporal.h"
 #include "expr/text/collation.h"
 #include "sql/bind/bind_int.h"
 #include "sql/bind/equality.h"
@@ -323,7 +324,7 @@ depends_on_key(const struct sql_bind *b, const struct sql_query *q,
 		return r->cols[0].pos &&
 		       is_always_grouped(q, r->cols[0].pos - 1);
 	if (r->kind != SQL_REL_TABLE ||
-	    !cl_table_primary(b->env->catalog, r->table, &key) ||
+	    !cl_declared_primary(b->env->catalog, r->table, &key) ||
 	    (key.index && key.index->deferrable))
 		return false;
 	for (uint32_t i = 0; i < key.n; i++) {

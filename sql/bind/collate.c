@@ -860,7 +860,9 @@ map_case(struct sql_bind *b, struct ex_collation c, struct expr **e)
 
 	TRY(sql_collation_determined(
 	    b, c, arena_printf(b->arena, "%s() function", name)));
-	if (sql_ctype(b->env, c.id) == CL_CTYPE_ICU)
+	if (func == EX_FN_COLLATED_INITCAP && sql_is_unicode_fast(b->env, c.id))
+		(*e)->u.func = ex_func(EX_FN_FULL_INITCAP);
+	else if (sql_ctype(b->env, c.id) == CL_CTYPE_ICU)
 		*e = with_number(b, func, EX_TEXT, (*e)->args[0], c.id);
 	return NULL;
 }
@@ -975,6 +977,9 @@ apply_ctype(
 		TRY(sql_collation_determined(b, c, "regular expression"));
 		if (ctype == CL_CTYPE_ICU)
 			call->u.func = ex_unicode_variant(call->u.func);
+		if (sql_is_unicode_fast(b->env, c.id))
+			call->u.func =
+			    ex_func(call->u.func->id + EX_UTF8_VARIANTS);
 	}
 	return NULL;
 }

@@ -34,6 +34,17 @@ sql_order_locale(struct arena *a, const struct sql_env *env, uint32_t collation)
 	return sql_collation_order(sql_locale(env), &def);
 }
 
+bool
+sql_is_unicode_fast(const struct sql_env *env, uint32_t collation)
+{
+	const struct cl_object *o =
+	    cl_find(env->catalog, CL_COLLATION, cl_collation_id(collation));
+
+	return collation == EX_COLLATION_PG_UNICODE_FAST ||
+	       (o && o->u.collation.builtin &&
+		   str_eq(o->u.collation.locale, EX_LOCALE_UNICODE_FAST));
+}
+
 enum cl_ctype
 sql_ctype(const struct sql_env *env, uint32_t collation)
 {
@@ -46,8 +57,7 @@ sql_ctype(const struct sql_env *env, uint32_t collation)
 	o = cl_find(env->catalog, CL_COLLATION, cl_collation_id(collation));
 	return collation == EX_COLLATION_PG_C_UTF8 ||
 		       (o && o->u.collation.builtin &&
-			   !str_eq(
-			       o->u.collation.locale, EX_LOCALE_UNICODE_FAST))
+			   !sql_is_unicode_fast(env, collation))
 		   ? CL_CTYPE_UTF8
 		   : CL_CTYPE_ICU;
 }

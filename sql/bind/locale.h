@@ -15,6 +15,8 @@ uint32_t sql_locale_of(const struct cl_catalog *c, uint32_t schema);
 struct str sql_order_locale(
     struct arena *a, const struct sql_env *env, uint32_t collation);
 enum cl_ctype sql_ctype(const struct sql_env *env, uint32_t collation);
+/* Such a collation has CL_CTYPE_ICU, but its own words and classes. */
+bool sql_is_unicode_fast(const struct sql_env *env, uint32_t collation);
 /* Whether the order may have changed since the collation's version was
  * recorded. */
 bool sql_order_is_outdated(

@@ -2,7 +2,8 @@
 
 #include "expr/property.h"
 #include "sql/ast/columns.h"
-#include "sql/define/column_expr.h"
+#include "sql/bind/generation.h"
+#include "sql/bind/stored.h"
 
 /* ---- references ---- */
 
@@ -113,17 +114,43 @@ sql_virtual_column_expr(
 
 /* ---- definitions ---- */
 
-struct err *
-sql_virtual_column_check(struct arena *a, const struct cl_column *column,
-    const struct cl_stored_sql *stored)
+const struct cl_table *
+sql_without_virtual(struct arena *a, const struct cl_table *t)
 {
+	struct cl_table *copy = arena_dup(a, t, sizeof *t);
+	struct cl_column *columns =
+	    arena_dup(a, t->columns, t->n_columns * sizeof *columns);
+
+	for (uint32_t i = 0; i < t->n_columns; i++)
+		columns[i].is_virtual = false;
+	copy->columns = columns;
+	return copy;
+}
+
+static bool
+has_users_type(const struct cl_column *c)
+{
+	return c->domain || ex_type_kind(c->type) != EX_KIND_BUILTIN;
+}
+
+struct err *
+sql_virtual_column_check(struct arena *a, const struct cl_table *t,
+    const struct cl_column *column, const struct cl_stored_sql *stored)
+{
+	const struct sql_expr *e;
 	const char *what = NULL;
 
-	if (column->domain || ex_type_kind(column->type) != EX_KIND_BUILTIN)
+	if (has_users_type(column))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "virtual generated column \"%.*s\" cannot have a %s type",
 		    STR_FMT(column->name),
 		    column->domain ? "domain" : "user-defined");
+	TRY(sql_stored_expr(a, stored->text, &e));
+	for (const struct cl_column *c = t->columns;
+	     c < t->columns + t->n_columns; c++)
+		if (sql_column_visible(c) && has_users_type(c) &&
+		    sql_expr_find_column(a, e, arena_cstr(a, c->name)))
+			what = "type";
 	for (uint32_t i = 0; i < stored->n_references; i++) {
 		const struct cl_reference *r = &stored->references[i];
 

@@ -13,7 +13,7 @@
 static bool
 has_authors(const struct sql_env *env)
 {
-	return env->ex && env->ex->routines && env->ex->routines->authors;
+	return env->ex && env->ex->routines && env->ex->routines->as_owners;
 }
 
 static uint32_t
@@ -60,8 +60,8 @@ sql_deferring_role(const struct sql_env *env, const struct cl_trigger *g)
 	if (has_authors(env))
 		return role_for(env, trigger_owner(env->catalog, g));
 	return env->postgres >= 18 && env->ex && env->ex->routines &&
-		       env->ex->routines->definers
-		   ? env->ex->routines->definers->role_for(env->ex->arg, 0)
+		       env->ex->routines->authors
+		   ? role_for(env, 0)
 		   : 0;
 }
 
@@ -166,24 +166,18 @@ sql_author_env(struct arena *a, const struct sql_env *env, uint32_t author)
 	return own;
 }
 
-static const struct ex_authors *
-switches_of(const struct ex_env *env)
-{
-	return env->routines->authors ? env->routines->authors
-				      : env->routines->definers;
-}
-
 struct ex_role_switch *
 sql_author_enter(struct arena *a, const struct ex_env *env, uint32_t author)
 {
-	return author ? switches_of(env)->enter(env->arg, a, author) : NULL;
+	return author ? env->routines->authors->enter(env->arg, a, author)
+		      : NULL;
 }
 
 void
 sql_author_leave(const struct ex_env *env, struct ex_role_switch *entered)
 {
 	if (entered)
-		switches_of(env)->leave(env->arg, entered);
+		env->routines->authors->leave(env->arg, entered);
 }
 
 /* The arguments of the call are the columns that `body` reads. */
@@ -205,7 +199,7 @@ run_authored(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 	struct ex_env env;
 	struct err *e;
 
-	if (!ctx->env || !ctx->env->routines || !ctx->env->routines->authors)
+	if (!ctx->env || !ctx->env->routines || !ctx->env->routines->as_owners)
 		return ERR(ctx->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "another role's code cannot run in this context");
 	for (uint32_t i = f->width; i-- > 0;)

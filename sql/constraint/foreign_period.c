@@ -162,43 +162,84 @@ struct search {
 	const struct sql_foreign *k;
 	struct sql_source *src;
 	struct arena *arena;
+	const struct str *keys;
+	uint32_t n_keys;
 	struct sql_periods *wanted;
-	struct cl_key_range *buckets; /* in order, and each once */
-	uint32_t n_buckets;
+	struct cl_key_range *ranges; /* in order, and apart */
+	uint32_t n_ranges;
+	/* How many entries a scan may read; 0: any number. */
+	uint64_t budget, read;
 	struct str *entries; /* those that overlap `wanted` */
 	uint32_t n, cap;
 };
 
+static void
+set_ranges(struct search *s, struct cl_key_range *all, uint32_t n)
+{
+	qsort(all, n, sizeof *all, order_str);
+	s->ranges = all;
+	s->n_ranges = 0;
+	for (uint32_t i = 0; i < n; i++) {
+		struct str *end = i ? &all[s->n_ranges - 1].end : NULL;
+
+		if (!end || str_cmp(*end, all[i].start) < 0)
+			all[s->n_ranges++] = all[i];
+		else if (str_cmp(*end, all[i].end) < 0)
+			*end = all[i].end;
+	}
+}
+
+/* Most parents have few periods, so the search begins with whole buckets. It
+ * gives them up when it has read as many entries as `narrow` needs seeks. */
 static struct err *
 begin_search(struct search *s, const struct str *keys, uint32_t n)
 {
 	struct cl_key_range *all = NEW_N(s->arena, struct cl_key_range, n + 1);
 
+	s->keys = keys;
+	s->n_keys = n;
+	s->budget = (uint64_t)n * EX_OVERLAP_RANGES;
 	s->wanted = sql_periods_new(s->arena, s->k);
-	s->buckets = all;
 	for (uint32_t i = 0; i < n; i++) {
 		TRY(sql_periods_add(s->wanted, keys[i]));
 		all[i].start = ex_footprint_bucket(keys[i]);
 		all[i].end = cl_key_after_prefix(s->arena, all[i].start);
 	}
-	qsort(all, n, sizeof *all, order_str);
-	for (uint32_t i = 0; i < n; i++)
-		if (!i || !str_eq(all[i].start, all[s->n_buckets - 1].start))
-			all[s->n_buckets++] = all[i];
+	set_ranges(s, all, n);
 	return NULL;
+}
+
+static void
+narrow(struct search *s)
+{
+	struct cl_key_range *all =
+	    NEW_N(s->arena, struct cl_key_range, s->budget);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < s->n_keys; i++)
+		n += ex_overlap_ranges(s->arena, s->keys[i], all + n);
+	set_ranges(s, all, n);
+	s->budget = 0;
+}
+
+static bool
+is_over_budget(const struct search *s)
+{
+	return s->budget && s->read == s->budget;
 }
 
 static struct err *
 take_entries(struct search *s, struct arena *scratch, struct sql_scan *scan)
 {
-	for (;;) {
+	while (!is_over_budget(s)) {
 		struct sql_row row;
 		bool more, overlaps;
 
 		arena_reset(scratch);
 		TRY(s->src->ops->scan_next(scan, scratch, &row, &more));
 		if (!more)
-			return NULL;
+			break;
+		s->read++;
 		TRY(sql_periods_miss(
 		    s->wanted, NULL, scratch, row.key, &overlaps));
 		if (!overlaps)
@@ -207,28 +248,31 @@ take_entries(struct search *s, struct arena *scratch, struct sql_scan *scan)
 		    s->arena, s->entries, s->n, &s->cap, sizeof *s->entries);
 		s->entries[s->n++] = arena_str(s->arena, row.key);
 	}
+	return NULL;
 }
 
 static struct err *
-scan_buckets(struct search *s, const struct sql_get_req *what)
+scan_ranges(struct search *s, const struct sql_get_req *what)
 {
 	struct arena *scratch = arena_new(s->arena, "entry");
 
-	s->n = 0;
-	for (uint32_t at = 0, n; at < s->n_buckets; at += n) {
+	s->read = s->n = 0;
+	for (uint32_t at = 0, n; at < s->n_ranges && !is_over_budget(s);
+	     at += n) {
 		struct sql_scan_req *req = NEW(s->arena, struct sql_scan_req);
 		struct sql_scan *scan;
 		struct err *e;
 
-		n = s->n_buckets - at < CL_RANGES_MAX ? s->n_buckets - at
-						      : CL_RANGES_MAX;
+		n = s->n_ranges - at < CL_RANGES_MAX ? s->n_ranges - at
+						     : CL_RANGES_MAX;
 		*req = (struct sql_scan_req){.table = s->k->key,
 		    .fresh = what->fresh,
 		    .anywhere = what->anywhere,
-		    .start = s->buckets[at].start,
-		    .end = s->buckets[at + n - 1].end,
-		    .among = &s->buckets[at],
-		    .n_among = n > 1 ? n : 0};
+		    .start = s->ranges[at].start,
+		    .end = s->ranges[at + n - 1].end,
+		    .among = &s->ranges[at],
+		    .n_among = n > 1 ? n : 0,
+		    .limit = s->budget};
 		TRY(s->src->ops->scan_open(s->src, s->arena, req, &scan));
 		e = take_entries(s, scratch, scan);
 		e = e ? err_copy(s->arena, e) : NULL;
@@ -237,6 +281,16 @@ scan_buckets(struct search *s, const struct sql_get_req *what)
 	}
 	arena_free(scratch);
 	return NULL;
+}
+
+static struct err *
+find_entries(struct search *s, const struct sql_get_req *what)
+{
+	TRY(scan_ranges(s, what));
+	if (!is_over_budget(s))
+		return NULL;
+	narrow(s);
+	return scan_ranges(s, what);
 }
 
 /* Clears *all if one of the s->n rows went while its lock was awaited. */
@@ -282,7 +336,7 @@ find_cover(
 	for (int tries = 0; !stable; tries++) {
 		if (tries == LOCK_TRIES)
 			return sql_lost_race(s->arena);
-		TRY(scan_buckets(s, what));
+		TRY(find_entries(s, what));
 		stable = !what->lock.stays;
 		if (!stable)
 			TRY(lock_parents(s, what, &stable));

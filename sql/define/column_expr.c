@@ -9,10 +9,10 @@
 #include "sql/bind/canonical.h"
 #include "sql/bind/check.h"
 #include "sql/bind/domain_input.h"
+#include "sql/bind/generation.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_cast.h"
 #include "sql/bind/virtual_column.h"
-#include "sql/constraint/author.h"
 
 bool
 sql_may_be_stored(const struct sql_env *env, const struct expr *e)
@@ -22,30 +22,11 @@ sql_may_be_stored(const struct sql_env *env, const struct expr *e)
 		   : ex_folds_to_immutable(e);
 }
 
-static struct err *
-bind_over_row(struct sql_bind *b, const struct cl_table *t,
-    const struct sql_expr *e, const char *clause, struct expr **out)
-{
-	struct sql_scope scope = {0};
-	struct sql_ectx c = {.b = b, .scope = &scope, .clause = clause};
-
-	TRY(sql_query_of_table(b, t, NULL, &scope.query));
-	return sql_bind_expr(&c, e, out);
-}
-
 static bool
 is_assignable(const struct sql_env *env, uint32_t from, uint32_t to)
 {
 	return from == EX_UNKNOWN || from == to ||
 	       sql_can_cast(env, from, to, EX_ASSIGNMENT);
-}
-
-static struct err *
-assign(struct sql_bind *b, const struct cl_column *column, struct expr **e)
-{
-	sql_domain_input(b, *e, column->domain);
-	return sql_coerce(
-	    b, *e, column->type, column->typmod, EX_ASSIGNMENT, e);
 }
 
 /* The column's type as messages name it. */
@@ -57,8 +38,6 @@ type_name(struct arena *a, const struct cl_column *c, int32_t typmod)
 }
 
 /* ---- generated columns ---- */
-
-#define GENERATION "column generation expressions"
 
 static struct err *
 check_inputs(
@@ -92,21 +71,6 @@ is_generated_ev(const struct expr *e, void *arg)
 	return e->node == EX_COLUMN && (*t)->columns[e->u.col].generated;
 }
 
-/* A new expression must not be bound through those of virtual columns, which
- * may be incomplete or include itself. */
-static const struct cl_table *
-with_stored_columns(struct arena *a, const struct cl_table *t)
-{
-	struct cl_table *copy = arena_dup(a, t, sizeof *t);
-	struct cl_column *columns =
-	    arena_dup(a, t->columns, t->n_columns * sizeof *columns);
-
-	for (uint32_t i = 0; i < t->n_columns; i++)
-		columns[i].is_virtual = false;
-	copy->columns = columns;
-	return copy;
-}
-
 struct err *
 sql_generated_define(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column,
@@ -115,14 +79,15 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 	struct sql_bind b = {.arena = a, .env = sql_recording_env(a, env)};
 	struct expr *bound;
 
-	t = with_stored_columns(a, t);
+	/* Those of virtual columns may be incomplete, or include this one. */
+	t = sql_without_virtual(a, t);
 	if (t->open)
 		return sql_unsupported_at(
 		    a, e->position, "generated columns of open tables");
 	TRY(sql_check_self_contained(a, e, "column generation expression"));
-	TRY(sql_refuse_tableoid(a, t, e, GENERATION));
+	TRY(sql_refuse_tableoid(a, t, e, SQL_GENERATION_CLAUSE));
 	e = sql_canonical(a, env, t, e, false);
-	TRY(bind_over_row(&b, t, e, GENERATION, &bound));
+	TRY(sql_bind_over_row(&b, t, e, SQL_GENERATION_CLAUSE, &bound));
 	TRY(check_inputs(a, t, e));
 	if (sql_expr_any(bound, is_generated_ev, &t))
 		return err_at(
@@ -144,41 +109,10 @@ sql_generated_define(struct arena *a, const struct sql_env *env,
 			STR_FMT(column->name), type_name(a, column, -1),
 			ex_type_format(a, bound->type, -1)),
 		    "You will need to rewrite or cast the expression.");
-	TRY(assign(&b, column, &bound));
+	TRY(sql_cast_to_column(&b, column, &bound));
 	*out = sql_recorded(b.env, str_c(sql_deparse(a, e)));
-	return column->is_virtual ? sql_virtual_column_check(a, column, out)
+	return column->is_virtual ? sql_virtual_column_check(a, t, column, out)
 				  : NULL;
-}
-
-/* Binds in b->env, which it replaces by the stored text's own. */
-static struct err *
-bind_stored(struct sql_bind *b, const struct cl_table *t,
-    const struct cl_stored_sql *s, struct expr **out)
-{
-	const struct sql_expr *tree;
-
-	TRY(sql_stored_expr(b->arena, s->text, &tree));
-	b->env = sql_relation_env(b->arena, b->env, t->schema, s);
-	return bind_over_row(b, t, tree, GENERATION, out);
-}
-
-struct err *
-sql_generation_bind(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, const struct cl_column *column, struct expr **out)
-{
-	uint32_t author = sql_generated_author(env, t, column);
-	struct sql_bind b = {.arena = a, .env = sql_author_env(a, env, author)};
-	struct ex_role_switch *entered = sql_author_enter(a, env->ex, author);
-	struct err *e = bind_stored(&b, t, column->generated, out);
-
-	if (!e)
-		e = assign(&b, column, out);
-	sql_author_leave(env->ex, entered);
-	if (e)
-		e->position = 0;
-	else
-		*out = sql_authored(a, *out, t->n_columns, author);
-	return e;
 }
 
 struct err *
@@ -267,11 +201,12 @@ sql_conversion_bind(struct arena *a, const struct sql_env *env,
 	    a, (uint32_t)(from - t->columns), from->type, from->typmod);
 	if (using) {
 		TRY(sql_check_self_contained(a, using, "transform expression"));
-		TRY(bind_over_row(&b, t, using, "transform expressions", out));
+		TRY(sql_bind_over_row(
+		    &b, t, using, "transform expressions", out));
 	}
 	if (!is_assignable(env, (*out)->type, to->type))
 		return no_conversion(a, to, using);
-	return assign(&b, to, out);
+	return sql_cast_to_column(&b, to, out);
 }
 
 /* A default that is a bare literal was read as the column's old type, and gets
@@ -313,9 +248,9 @@ sql_default_convert(struct arena *a, const struct sql_env *env,
 	struct expr *e;
 
 	if (from->is_virtual)
-		TRY(sql_virtual_column_check(a, to, from->generated));
+		TRY(sql_virtual_column_check(a, t, to, from->generated));
 	if (from->generated)
-		TRY(bind_stored(&b, t, from->generated, &e));
+		TRY(sql_bind_generation_text(&b, t, from->generated, &e));
 	else if (from->default_sql.len)
 		TRY(sql_default_bind(&b, t->schema, from, &e));
 	else
@@ -345,5 +280,5 @@ sql_default_expr(struct arena *a, const struct sql_env *env,
 
 	TRY(sql_default_bind(&b, t->schema, column, out));
 	*is_volatile = *out && sql_expr_volatile(*out);
-	return *out ? assign(&b, column, out) : NULL;
+	return *out ? sql_cast_to_column(&b, column, out) : NULL;
 }

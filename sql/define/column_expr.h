@@ -14,12 +14,8 @@ bool sql_may_be_stored(const struct sql_env *env, const struct expr *e);
 struct err *sql_generated_define(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column,
     const struct sql_expr *e, struct cl_stored_sql *out);
+/* Binds what rows store, which is NULL for a virtual column. */
 struct err *sql_generated_bind(struct arena *a, const struct sql_env *env,
-    const struct cl_table *t, const struct cl_column *column,
-    struct expr **out);
-/* That is what rows store, and so NULL for a virtual column. This binds the
- * expression of either kind. */
-struct err *sql_generation_bind(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *column,
     struct expr **out);
 /* Whether an UPDATE computes the column again. `bound` is its expression, and

@@ -131,8 +131,7 @@ bind_rule(struct binding *x)
 	struct sql_rule r;
 
 	stored.definition = x->sql;
-	TRY(sql_parse_rule(x->b.arena, x->b.env->catalog, &stored, &r));
-	return sql_bind_rule_text(&x->b, &r);
+	return sql_bind_stored_rule(&x->b, &stored, &r);
 }
 
 static struct err *

@@ -46,10 +46,6 @@ struct err *sql_print_view(
 struct err *sql_print_view_wrapped(const struct sql_print *p,
     const struct cl_view *v, int32_t width, struct str *out);
 
-/* The CREATE RULE statement, or only its condition. */
-struct err *sql_print_rule(const struct sql_print *p, const struct cl_rule *r,
-    bool only_condition, struct str *out);
-
 /* RETURN ... or BEGIN ATOMIC ... END. */
 struct err *sql_print_body(
     const struct sql_print *p, const struct cl_routine *f, struct str *out);

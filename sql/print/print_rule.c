@@ -1,6 +1,6 @@
-/* Rewrite rules. */
+#include "sql/print/print_rule.h"
+
 #include "cluster/catalog_kind.h"
-#include "sql/bind/modify/rule.h"
 #include "sql/bind/system.h"
 #include "sql/bind/user_type.h"
 #include "sql/print/print_int.h"
@@ -66,13 +66,12 @@ relation_name(const struct sql_printer *p, const struct cl_object *o)
 
 static struct err *
 print_rule(struct sql_printer *p, const struct cl_rule *stored,
-    bool only_condition, struct str *out)
+    sql_rule_binder *bind, bool only_condition, struct str *out)
 {
 	struct sql_phrase *x;
 	struct sql_rule r;
 
-	TRY(sql_parse_rule(p->arena, p->session->catalog, stored, &r));
-	TRY(sql_bind_rule_text(&p->bind, &r));
+	TRY(bind(&p->bind, stored, &r));
 	sql_print_rule_scope(p, r.relation);
 	if (only_condition)
 		return sql_phrase_text(p, condition(p, r.tree->where), out);
@@ -91,11 +90,11 @@ print_rule(struct sql_printer *p, const struct cl_rule *stored,
 
 struct err *
 sql_print_rule(const struct sql_print *how, const struct cl_rule *r,
-    bool only_condition, struct str *out)
+    sql_rule_binder *bind, bool only_condition, struct str *out)
 {
 	struct sql_printer p = sql_print_start(how, &r->definition);
 
 	ASSERT(r->conditional || !only_condition);
 	return sql_print_finish(
-	    how, &p, print_rule(&p, r, only_condition, out), out);
+	    how, &p, print_rule(&p, r, bind, only_condition, out), out);
 }

@@ -7,6 +7,7 @@
 #include "sql/bind/check.h"
 #include "sql/bind/from.h"
 #include "sql/bind/stored.h"
+#include "sql/bind/virtual_column.h"
 
 const struct cl_table *
 sql_trigger_relation(struct arena *a, const struct cl_object *o)
@@ -192,7 +193,7 @@ sql_when_define(struct arena *a, const struct sql_env *env,
 
 	TRY(sql_check_self_contained(a, e, "trigger WHEN condition"));
 	e = sql_canonical(a, env, t, e, true);
-	TRY(sql_when_query(&b, t, NULL, &q));
+	TRY(sql_when_query(&b, sql_without_virtual(a, t), NULL, &q));
 	TRY(bind_condition(&b, q, e, &bound));
 	TRY(check_system_column(a, type, e));
 	for (uint32_t i = 0; i < 2 * t->n_columns; i++) {

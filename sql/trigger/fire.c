@@ -3,6 +3,7 @@
 #include "cluster/oid.h"
 #include "expr/record/record.h"
 #include "expr/scalar/tid.h"
+#include "sql/bind/generation.h"
 #include "sql/constraint/author.h"
 #include "sql/constraint/deferred_trigger.h"
 #include "sql/constraint/foreign_route.h"

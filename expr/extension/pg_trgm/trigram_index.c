@@ -213,7 +213,7 @@ ex_trigram_query(struct arena *a, const struct ex_term_condition *c)
 {
 	uint32_t func = ex_plain_id(c->call->u.func),
 		 first = EX_TRGM_ID(REACHES, 0);
-	unsigned utf8 = ex_is_utf8_variant(c->call->u.func) ? EX_ARE_UTF8 : 0;
+	const unsigned classes = ex_regexp_classes(c->call->u.func);
 
 	if (func >= first && func <= first + EX_TRGM_STRICT_FLIPPED)
 		return similarity_query(
@@ -225,13 +225,11 @@ ex_trigram_query(struct arena *a, const struct ex_term_condition *c)
 	case TEXT_ILIKE:
 		return ilike_query(a, c);
 	case REGEX:
-		return regex_query(a, c, utf8);
-	case REGEX_ICASE:
-		return regex_query(a, c, utf8 | EX_ARE_ICASE);
 	case UNICODE_REGEX:
-		return regex_query(a, c, EX_ARE_UNICODE);
+		return regex_query(a, c, classes);
+	case REGEX_ICASE:
 	case UNICODE_REGEX_ICASE:
-		return regex_query(a, c, EX_ARE_UNICODE | EX_ARE_ICASE);
+		return regex_query(a, c, classes | EX_ARE_ICASE);
 	default:
 		return any;
 	}

@@ -2,6 +2,7 @@
 
 #include "base/mutate.h"
 #include "cluster/oid.h"
+#include "cluster/temporal.h"
 #include "expr/index.h"
 #include "expr/inverted/gist.h"
 #include "gateway/commands/index/ddl_index.h"
@@ -248,7 +249,7 @@ check_temporal(struct gw_portal *p, const struct cl_table *t,
 				  name),
 		    c->position);
 	if (c->temporal == 'p' && (cl_table_primary(p->env.catalog, t, &key) ||
-				      gw_temporal_primary(p->env.catalog, t)))
+				      cl_temporal_primary(p->env.catalog, t)))
 		return gw_second_key(p->arena, t);
 	return NULL;
 }

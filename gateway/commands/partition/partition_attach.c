@@ -3,6 +3,7 @@
  * routed or checked by the old bounds. Its rows are validated after that. */
 #include "base/mutate.h"
 #include "cluster/oid.h"
+#include "cluster/temporal.h"
 #include "expr/text/collation.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/partition/partition.h"
@@ -114,7 +115,7 @@ gw_check_child(
     struct gw_edit *e, const struct cl_table *parent, const struct cl_table *t)
 {
 	if (parent->partitioning.strategy &&
-	    gw_temporal_primary(e->env.catalog, parent) &&
+	    cl_temporal_primary(e->env.catalog, parent) &&
 	    cl_table_primary(e->env.catalog, t, &(struct cl_primary){0}))
 		return gw_second_key(e->a, t);
 	for (uint32_t i = 0; parent->partitioning.strategy && i < t->n_columns;

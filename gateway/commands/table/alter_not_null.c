@@ -2,6 +2,7 @@
 
 #include "cluster/hierarchy.h"
 #include "cluster/publication.h"
+#include "cluster/temporal.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/not_null.h"
 #include "gateway/worker/access.h"
@@ -126,14 +127,9 @@ gw_alter_set_not_null(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 static bool
 is_in_primary_key(const struct gw_edit *e)
 {
-	const struct cl_index *x =
-	    gw_temporal_primary(e->ch->catalog, e->table);
 	struct cl_primary key;
 
-	for (uint32_t i = 0; x && i < x->n_columns; i++)
-		if (x->columns[i].column == e->column->id)
-			return true;
-	(void)cl_table_primary(e->ch->catalog, e->table, &key);
+	(void)cl_declared_primary(e->ch->catalog, e->table, &key);
 	return cl_ids_have(key.columns, key.n, e->column->id);
 }
 

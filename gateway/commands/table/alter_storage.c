@@ -199,6 +199,11 @@ set_statistics(struct gw_edit *e)
 {
 	int32_t target = e->cmd->number;
 
+	if (e->column->is_virtual)
+		return ERR(e->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot alter statistics on virtual generated column "
+		    "\"%s\"",
+		    e->cmd->name);
 	if (target < -1)
 		return ERR(e->a, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "statistics target %d is too low", target);
@@ -383,6 +388,31 @@ set_unlogged(struct gw_edit *e, bool unlogged)
 	}
 }
 
+/* Version 18 still lets a partitioned table of an earlier one become logged. */
+static struct err *
+set_persistence(struct gw_edit *e, bool unlogged)
+{
+	if (e->table->partitioning.strategy && e->env.postgres >= 18 &&
+	    (unlogged || !e->table->unlogged))
+		return err_detail(
+		    ERR(e->a, ERRCODE_WRONG_OBJECT_TYPE,
+			"ALTER action SET %s cannot be performed on relation "
+			"\"%.*s\"",
+			unlogged ? "UNLOGGED" : "LOGGED",
+			STR_FMT(e->table->name)),
+		    "This operation is not supported for partitioned tables.");
+	if (cl_id_is_temp(e->table->id))
+		return ERR(e->a, ERRCODE_INVALID_TABLE_DEFINITION,
+		    "cannot change logged status of table \"%.*s\" because it "
+		    "is "
+		    "temporary",
+		    STR_FMT(e->table->name));
+	if (unlogged)
+		TRY(check_unlisted(e));
+	set_unlogged(e, unlogged);
+	return NULL;
+}
+
 static struct err *
 edit_table(struct gw_edit *e)
 {
@@ -401,16 +431,7 @@ edit_table(struct gw_edit *e)
 	case SQL_ALTER_REPLICA_IDENTITY:
 		return replica_identity(e);
 	default:
-		if (cl_id_is_temp(e->table->id))
-			return ERR(e->a, ERRCODE_INVALID_TABLE_DEFINITION,
-			    "cannot change logged status of table \"%.*s\" "
-			    "because it "
-			    "is temporary",
-			    STR_FMT(e->table->name));
-		if (cmd->kind == SQL_ALTER_SET_UNLOGGED)
-			TRY(check_unlisted(e));
-		set_unlogged(e, cmd->kind == SQL_ALTER_SET_UNLOGGED);
-		return NULL;
+		return set_persistence(e, cmd->kind == SQL_ALTER_SET_UNLOGGED);
 	}
 }
 

@@ -40,8 +40,14 @@ struct gw_drop_unique {
 	struct str name; /* for messages */
 	bool if_exists;
 	bool cascade;
-	struct err **notice; /* what went by that */
+	struct err **notice;       /* what went by that */
+	const struct sql_env *env; /* needed for a temporal primary key */
 };
+struct gw_change;
+/* Drops the views whose GROUP BY relies on that key; 2BP01 without CASCADE. */
+struct err *gw_drop_grouping_views(struct gw_change *ch,
+    const struct cl_table *t, const struct gw_drop_unique *d,
+    struct err **notice);
 extern const struct gw_alter_op gw_alter_drop_unique;
 /* Does one of these drop the index? */
 bool gw_alter_drops(

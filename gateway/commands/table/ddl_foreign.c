@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/temporal.h"
 #include "expr/index.h"
 #include "expr/table.h"
 #include "expr/text/collation.h"
@@ -179,7 +180,7 @@ static struct err *
 find_primary(const struct making *x, struct cl_primary *key)
 {
 	const struct cl_index *temporal =
-	    gw_temporal_primary(x->ch->catalog, x->parent);
+	    cl_temporal_primary(x->ch->catalog, x->parent);
 
 	if (!temporal && !cl_table_primary(x->ch->catalog, x->parent, key))
 		return ERR(x->ch->arena, ERRCODE_UNDEFINED_OBJECT,

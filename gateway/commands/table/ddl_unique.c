@@ -1,6 +1,7 @@
 /* UNIQUE and PRIMARY KEY constraints of tables that are there: each is a unique
  * index of its name. */
 #include "cluster/publication.h"
+#include "cluster/temporal.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/checks.h"
@@ -141,7 +142,7 @@ make_primary(struct gw_altering *x, struct cl_index *index)
 	struct cl_primary old;
 
 	if (cl_table_primary(x->ch->catalog, x->table, &old) ||
-	    gw_temporal_primary(x->ch->catalog, x->table))
+	    cl_temporal_primary(x->ch->catalog, x->table))
 		return gw_second_key(x->ch->arena, x->table);
 	for (uint32_t i = 0; i < index->n_columns; i++)
 		if (!(cl_table_column_id(x->table, index->columns[i].column)
@@ -304,12 +305,30 @@ gw_no_constraint(struct arena *a, const struct cl_table *t, struct str name)
 	    STR_FMT(name), STR_FMT(t->name));
 }
 
+/* Each notice lists its objects in its detail, or one in its message. */
+static struct err *
+both_notices(struct arena *a, struct err *first, const struct err *second)
+{
+	struct err *e;
+
+	if (!second)
+		return first;
+	e = err_detail(
+	    ERR(a, first->sqlstate, "drop cascades to other objects"), "%s\n%s",
+	    first->detail ? first->detail : first->message,
+	    second->detail ? second->detail : second->message);
+	e->severity = ERR_NOTICE;
+	return e;
+}
+
 static struct err *
 drop_unique(struct gw_altering *x, void *arg)
 {
 	const struct gw_drop_unique *d = arg;
+	const struct cl_index *index =
+	    cl_catalog_index(x->ch->catalog, d->index);
 
-	if (cl_catalog_index(x->ch->catalog, d->index)) {
+	if (index) {
 		struct str what =
 		    str_c(arena_printf(x->ch->own, "%.*s on table %.*s",
 			STR_FMT(d->name), STR_FMT(x->table->name)));
@@ -320,8 +339,14 @@ drop_unique(struct gw_altering *x, void *arg)
 		    .cascade = d->cascade,
 		    .constraints = true,
 		    .notice = d->notice};
+		struct err *views = NULL;
 
+		if (index->temporal == 'p')
+			TRY(gw_drop_grouping_views(x->ch, x->table, d, &views));
 		TRY(gw_drop_objects(x->ch, &drop));
+		if (views)
+			*d->notice =
+			    both_notices(x->ch->arena, views, *d->notice);
 		x->ch->nothing = false;
 		return NULL;
 	}

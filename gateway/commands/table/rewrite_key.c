@@ -1,5 +1,6 @@
 /* The primary key and distribute_by of a rewritten table. */
 #include "cluster/oid.h"
+#include "cluster/temporal.h"
 #include "expr/text/collation.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/table/ddl_alter.h"
@@ -16,7 +17,16 @@ struct keying {
 	struct gw_rewrite *r;
 	struct cl_table *t;
 	struct cl_column *columns;
-	struct buf dependents; /* of the dropped key, one a line */
+};
+
+/* The objects that depend on a primary key that is being dropped. */
+struct key_users {
+	struct gw_change *ch;
+	const struct sql_env *env;
+	const struct cl_table *t;
+	struct str key; /* its name */
+	bool cascade;
+	struct buf dependents; /* one a line */
 	uint32_t n_dependents;
 };
 
@@ -76,20 +86,20 @@ add_hidden_key(struct keying *k)
 /* ---- dropping the key ---- */
 
 static const char *
-describe(const struct keying *k, enum cl_kind kind, uint32_t id)
+describe(const struct key_users *k, enum cl_kind kind, uint32_t id)
 {
 	const struct cl_catalog *c = k->ch->catalog;
 
-	return sql_object_name(k->ch->own, c, k->r->env, cl_find(c, kind, id));
+	return sql_object_name(k->ch->own, c, k->env, cl_find(c, kind, id));
 }
 
 static struct err *
-key_in_use(const struct keying *k, const char *dependents)
+key_in_use(const struct key_users *k, const char *dependents)
 {
 	struct err *e = ERR(k->ch->arena, ERRCODE_DEPENDENT_OBJECTS_STILL_EXIST,
 	    "cannot drop constraint %.*s on table %s because other objects "
 	    "depend on it",
-	    STR_FMT(k->t->pkey_name), describe(k, CL_TABLE, k->t->id));
+	    STR_FMT(k->key), describe(k, CL_TABLE, k->t->id));
 
 	return err_hint(err_detail(e, "%s", dependents),
 	    "Use DROP ... CASCADE to drop the dependent objects too.");
@@ -110,10 +120,10 @@ cascade_notice(struct arena *a, uint32_t n, const char *dependents)
 }
 
 static void
-add_dependent(struct keying *k, const char *dependent, const char *needed)
+add_dependent(struct key_users *k, const char *dependent, const char *needed)
 {
 	buf_str(&k->dependents, k->n_dependents++ ? STR("\n") : STR(""));
-	if (k->r->cascade)
+	if (k->cascade)
 		buf_printf(&k->dependents, "drop cascades to %s", dependent);
 	else
 		buf_printf(
@@ -121,9 +131,9 @@ add_dependent(struct keying *k, const char *dependent, const char *needed)
 }
 
 static bool
-groups_by_key(const struct keying *k, const struct cl_object *o)
+groups_by_key(const struct key_users *k, const struct cl_object *o)
 {
-	struct sql_env env = *k->r->env;
+	struct sql_env env = *k->env;
 	uint32_t *tables = NULL;
 
 	env.role = 0;
@@ -135,7 +145,7 @@ groups_by_key(const struct keying *k, const struct cl_object *o)
 }
 
 static struct err *
-drop_views(struct keying *k, enum cl_kind kind)
+drop_views(struct key_users *k, enum cl_kind kind)
 {
 	struct gw_change *ch = k->ch;
 	const struct cl_object *o,
@@ -152,8 +162,7 @@ drop_views(struct keying *k, enum cl_kind kind)
 			kind == CL_VIEW ? "" : "materialized ",
 			describe(k, kind, o->id)),
 		    arena_printf(ch->own, "constraint %.*s on table %s",
-			STR_FMT(k->t->pkey_name),
-			describe(k, CL_TABLE, k->t->id)));
+			STR_FMT(k->key), describe(k, CL_TABLE, k->t->id)));
 		drop.ids = ids =
 		    arena_more(ch->own, ids, drop.n, &cap, sizeof *ids);
 		ids[drop.n++] = o->id;
@@ -162,7 +171,7 @@ drop_views(struct keying *k, enum cl_kind kind)
 }
 
 static void
-drop_foreign_keys(struct keying *k)
+drop_foreign_keys(struct key_users *k)
 {
 	struct arena *a = k->ch->own;
 	const struct cl_foreign *f;
@@ -174,9 +183,34 @@ drop_foreign_keys(struct keying *k)
 		add_dependent(k,
 		    arena_printf(a, "constraint %.*s on table %s",
 			STR_FMT(f->name), describe(k, CL_TABLE, f->table)),
-		    arena_printf(a, "index %.*s", STR_FMT(k->t->pkey_name)));
+		    arena_printf(a, "index %.*s", STR_FMT(k->key)));
 		gw_foreign_drop(k->ch, f->id);
 	}
+}
+
+/* The notice lives in `a`. */
+static struct err *
+drop_all_views(struct key_users *k, struct arena *a, struct err **notice)
+{
+	TRY(drop_views(k, CL_VIEW));
+	TRY(drop_views(k, CL_TABLE));
+	if (!k->n_dependents)
+		return NULL;
+	if (!k->cascade)
+		return key_in_use(k, buf_cstr(&k->dependents));
+	*notice = cascade_notice(a, k->n_dependents, buf_cstr(&k->dependents));
+	gw_change_see(k->ch);
+	return NULL;
+}
+
+struct err *
+gw_drop_grouping_views(struct gw_change *ch, const struct cl_table *t,
+    const struct gw_drop_unique *d, struct err **notice)
+{
+	struct key_users k = {ch, d->env, t, d->name, .cascade = d->cascade};
+
+	buf_init(&k.dependents, ch->own);
+	return drop_all_views(&k, ch->arena, notice);
 }
 
 static struct err *
@@ -184,6 +218,8 @@ drop_key(struct keying *k)
 {
 	struct gw_rewrite *r = k->r;
 	struct cl_table *t = k->t;
+	struct key_users users = {
+	    k->ch, r->env, t, t->pkey_name, .cascade = r->cascade};
 
 	t->pkey_comment = t->pkey_index_comment = t->pkey_options = STR_NONE;
 	t->n_pkey_include = 0;
@@ -191,18 +227,9 @@ drop_key(struct keying *k)
 	add_hidden_key(k);
 	r->key_name = STR_NONE;
 	r->cascaded = NULL;
-	buf_init(&k->dependents, k->ch->own);
-	drop_foreign_keys(k);
-	TRY(drop_views(k, CL_VIEW));
-	TRY(drop_views(k, CL_TABLE));
-	if (!k->n_dependents)
-		return NULL;
-	if (!r->cascade)
-		return key_in_use(k, buf_cstr(&k->dependents));
-	r->cascaded =
-	    cascade_notice(r->arena, k->n_dependents, buf_cstr(&k->dependents));
-	gw_change_see(k->ch);
-	return NULL;
+	buf_init(&users.dependents, k->ch->own);
+	drop_foreign_keys(&users);
+	return drop_all_views(&users, r->arena, &r->cascaded);
 }
 
 /* ---- adding a key ---- */
@@ -266,7 +293,7 @@ add_key(struct keying *k)
 		column_of(k, key[i])->flags |= CL_COL_NOT_NULL;
 	}
 	if (r->keys_added > 1 || cl_table_primary(k->ch->catalog, t, &old) ||
-	    gw_temporal_primary(k->ch->catalog, t))
+	    cl_temporal_primary(k->ch->catalog, t))
 		return gw_second_key(k->ch->arena, t);
 	TRY(choose_name(k, index));
 	remove_hidden_key(k);

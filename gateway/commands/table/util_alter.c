@@ -497,8 +497,8 @@ drop_constraint(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 		return NULL;
 	}
 	if (i) {
-		*d = (struct gw_drop_unique){
-		    i->id, i->name, cmd->if_exists, cmd->cascade, &x->cascaded};
+		*d = (struct gw_drop_unique){i->id, i->name, cmd->if_exists,
+		    cmd->cascade, &x->cascaded, &x->p->env};
 		add(x, &gw_alter_drop_unique, d);
 		return NULL;
 	}

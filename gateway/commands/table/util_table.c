@@ -1021,6 +1021,9 @@ choose_schema(struct making *m)
 		    "schemas");
 	if (e)
 		return err_at(e, ct->as ? 0 : ct->table.position);
+	if (ct->unlogged && ct->partition_by && m->p->env.postgres >= 18)
+		return ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "partitioned tables cannot be unlogged");
 	if (ct->on_commit && !temporary)
 		return ERR(m->a, ERRCODE_INVALID_TABLE_DEFINITION,
 		    "ON COMMIT can only be used on temporary tables");

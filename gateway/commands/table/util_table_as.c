@@ -196,8 +196,8 @@ run_query(struct gw_portal *p, const struct gw_table_query *q,
 }
 
 /* PostgreSQL 17 fills a materialized view under an empty search path, so that
- * its rows do not depend on the session. Functions still find their objects
- * here, as they did in every release. */
+ * its rows do not depend on the session. This gives the same rows where the
+ * functions keep the session's path (view/matview.c). */
 static struct err *
 run_qualified(struct gw_portal *p, const struct gw_table_query *q,
     struct sql_inserter *to)

@@ -3,6 +3,7 @@
  * rewrites the table, and the nodes return the space of the old one. A
  * time-series table is compacted instead. util_analyze.c collects the
  * statistics. */
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/commands/partition/partition.h"
@@ -302,7 +303,43 @@ process(struct gw_portal *p, const struct cl_table *t, const char *verb,
 	return NULL;
 }
 
-/* The same for the i-th table of the statement. */
+static void
+deny(struct gw_portal *p, const char *verb, struct str name)
+{
+	gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
+	    "permission denied to %s \"%.*s\", skipping it", verb,
+	    STR_FMT(name));
+}
+
+/* From version 18 on, a table's name stands for its inheritance children too.
+ */
+static struct err *
+process_children(struct gw_portal *p, uint32_t parent, const char *verb,
+    bool full, const struct sql_vacuum_columns *columns)
+{
+	const struct cl_table **all,
+	    *t = cl_table_by_oid(p->env.catalog, parent);
+	uint32_t n;
+
+	if (p->env.postgres < 18 || columns->only || !t ||
+	    !cl_has_inheritors(p->env.catalog, t))
+		return NULL;
+	all = cl_descendants(p->arena, p->env.catalog, t, &n);
+	for (uint32_t i = 1; i < n; i++)
+		for (bool renamed = true;
+		     renamed && (t = cl_table_by_oid(
+				     p->env.catalog, cl_table_oid(all[i])));) {
+			renamed = false;
+			if (gw_may_maintain(p, t))
+				TRY(process(
+				    p, t, verb, full, columns, &renamed));
+			else
+				deny(p, verb, t->name);
+		}
+	return NULL;
+}
+
+/* As `process`, for the i-th table of the statement. */
 static struct err *
 process_named(struct gw_portal *p, uint32_t i, bool full, bool *renamed)
 {
@@ -324,8 +361,7 @@ process_named(struct gw_portal *p, uint32_t i, bool full, bool *renamed)
 		    arena_printf(p->arena,
 			"cannot %s non-tables or special system tables", verb));
 	else if (!gw_may_maintain(p, &o->u.table) && p->env.postgres >= 17)
-		gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
-		    "permission denied to %s \"%s\", skipping it", verb, name);
+		deny(p, verb, str_c(name));
 	else if (!gw_may_maintain(p, &o->u.table))
 		skip(p, name,
 		    arena_printf(p->arena,
@@ -333,7 +369,10 @@ process_named(struct gw_portal *p, uint32_t i, bool full, bool *renamed)
 	else
 		TRY(process(
 		    p, &o->u.table, verb, full, &v->columns[i], renamed));
-	return NULL;
+	if (system || o->kind != CL_TABLE || *renamed)
+		return NULL;
+	return process_children(
+	    p, cl_object_oid(o), verb, full, &v->columns[i]);
 }
 
 struct err *

@@ -4,12 +4,14 @@
 #include "gateway/commands/target.h"
 #include "gateway/kv/propose.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/routine/as_owner.h"
 #include "gateway/routine/maintenance.h"
 #include "gateway/schema/depend.h"
 #include "gateway/session/session_uses.h"
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/session/txn/txn_snapshot.h"
 #include "sql/access/need.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_type.h"
 #include "sql/bind/view.h"
@@ -287,16 +289,35 @@ struct filling {
 	const struct gw_table_query *query;
 };
 
+/* PostgreSQL 17 hides the session's path from the view's functions. Under that
+ * version, the programs of skaidb 0.5.0 may rely on it. */
+static bool
+restricts_path(struct gw_portal *p)
+{
+	return p->env.postgres >= 18 ||
+	       (p->env.postgres == 17 &&
+		   !sql_session_is_for_11(p->arena, &p->env));
+}
+
+/* gw_run_restricted restores the path. The query of CREATE is bound again,
+ * because it may have inlined a function. */
 static struct err *
 fill_ev(void *arg)
 {
 	const struct filling *f = arg;
+	struct gw_portal *p = f->p;
 	struct gw_table_query stored;
 
-	if (!f->query)
-		TRY(begin_query(f->p, f->view->id, &stored));
-	return gw_table_query_run(
-	    f->p, f->query ? f->query : &stored, f->view->id);
+	if (restricts_path(p)) {
+		TRY(gw_setting_set(gw_session_settings(p->session), p->arena,
+		    "search_path", "pg_catalog, pg_temp", GW_SET_LOCAL));
+		gw_follow_settings(&p->env);
+	} else if (f->query) {
+		return gw_table_query_run(p, f->query, f->view->id);
+	}
+	TRY(f->query ? prepare_query(p, f->view, &stored)
+		     : begin_query(p, f->view->id, &stored));
+	return gw_table_query_run(p, &stored, f->view->id);
 }
 
 static struct err *

@@ -5,6 +5,7 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/privilege.h"
+#include "cluster/temporal.h"
 #include "expr/fts/config.h"
 #include "expr/inverted/opclass.h"
 #include "expr/scalar/reg.h"
@@ -273,7 +274,7 @@ of_rule(struct listing *l, const struct cl_view *v)
 		    cl_catalog_table(l->f->catalog, tables[i]);
 		struct cl_primary key;
 
-		if (t && cl_table_primary(l->f->catalog, t, &key))
+		if (t && cl_declared_primary(l->f->catalog, t, &key))
 			add(l, x,
 			    object(GW_PG_CONSTRAINT,
 				sql_key_oid(
@@ -461,7 +462,8 @@ note_owner(struct lookup *k, const struct cl_object *o)
 		return;
 	for (size_t at = 0; (next = cl_next_dependent(c, o, &at));)
 		note(k, next);
-	if (o->kind == CL_INDEX && o->u.index.primary)
+	if (o->kind == CL_INDEX &&
+	    (o->u.index.primary || o->u.index.temporal == 'p'))
 		note_owner(k, cl_find(c, CL_TABLE, o->u.index.table));
 }
 

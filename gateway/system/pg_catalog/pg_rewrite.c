@@ -1,8 +1,10 @@
 /* pg_rewrite and pg_rules. */
 #include "cluster/catalog_kind.h"
 #include "gateway/system/pg_catalog/class.h"
+#include "sql/bind/modify/rule.h"
 #include "sql/bind/view.h"
 #include "sql/print/print.h"
+#include "sql/print/print_rule.h"
 
 /* PostgREST finds the keys behind a view here. One view that no longer binds
  * must not hide the others. */
@@ -100,7 +102,8 @@ gw_rule_text(const struct sql_print *p, uint32_t id, bool only_condition,
 	if (!cl_object_shown_in(c, o, p->env->database) ||
 	    (only_condition && !o->u.rule.conditional))
 		return NULL;
-	return sql_print_rule(p, &o->u.rule, only_condition, out);
+	return sql_print_rule(
+	    p, &o->u.rule, sql_bind_stored_rule, only_condition, out);
 }
 
 static const struct gw_relation relations[] = {

@@ -79,3 +79,18 @@ create table p2 (v text, k int);
 alter table p attach partition p2 for values in (2);
 insert into p values (1, 'x');
 update p set k = 2, v = 'y' returning old.tableoid::regclass, old.*, new.tableoid::regclass, new.*;
+-- What PostgreSQL would refuse in a dump is refused here too.
+create domain positive as int check (value > 0);
+create type mood as enum ('low');
+create table strict (a int, b int generated always as (a * 2), p positive, ps positive[], m mood);
+create function passes() returns trigger language plpgsql as 'begin return new; end';
+create trigger early before update on strict for each row when (new.b > 0) execute function passes();
+create trigger early before update on strict for each row when (new.* is not null) execute function passes();
+create trigger early before update on strict for each row when (old.b > 0) execute function passes();
+create trigger late after update on strict for each row when (new.b > 0) execute function passes();
+alter table strict add x int generated always as (p * 2);
+alter table strict add x bool generated always as (ps is null);
+alter table strict add x bool generated always as (m is null);
+alter table strict alter b set expression as (p);
+alter table strict alter b set statistics 10;
+alter table strict add x int generated always as (p * 2) stored;

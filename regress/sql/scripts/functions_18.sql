@@ -83,3 +83,48 @@ drop role functions_18_writer;
 create table line (s text);
 \copy line from program 'printf "a\\n\\\\.\\nb\\n"' csv
 select count(*) from line;
+-- pg_unicode_fast has its own words and classes of characters.
+select initcap(s collate pg_unicode_fast)
+from unnest(array['ǆa ßx don''t a_b 1a a.b ﬁx ٣a İİ a²b éA', 'ΑΣ ΑΣ. ΑΣ''Α ΑΣΑ Σ 1Σ', '']) s;
+select class, string_agg(to_hex(ascii(c)), ' ' order by n)
+from unnest(array['alnum', 'alpha', 'digit', 'graph', 'lower', 'print', 'punct', 'space', 'upper', 'word']) class,
+     string_to_table(U&'a$_\0663\2167\00AA\24B6\00A0\0345\00B2\0085\200B\00BF\E000\0378\001C', null) with ordinality t (c, n)
+where c ~ ('[[:' || class || ':]]') collate pg_unicode_fast group by 1 order by 1;
+create table word (s text collate pg_unicode_fast);
+create index on word (regexp_replace(s, '\w', 'x'), initcap(s));
+insert into word values (U&'\2167 don''t');
+select initcap(s), regexp_split_to_array(s, '\W'), s similar to '[[:upper:]]%' from word where regexp_replace(s, '\w', 'x') = 'x don''t';
+-- The functions of a materialized view do not see the session's search path.
+create function path() returns text language plpgsql as $$ begin return current_setting('search_path'); end $$;
+create function lines() returns bigint language sql stable as 'select count(*) from line';
+create function inlined() returns text language sql as 'select path()';
+create materialized view paths as select path(), 'line'::regclass::text;
+table paths;
+begin;
+set local search_path = public;
+refresh materialized view paths;
+show search_path;
+commit;
+table paths;
+show search_path;
+create materialized view counted as select lines();
+create materialized view counted as select inlined();
+create materialized view counted as select lines() with no data;
+refresh materialized view counted;
+alter function lines set search_path = public;
+refresh materialized view counted;
+table counted;
+-- ANALYZE reaches inheritance children, and a partitioned table is logged.
+create table elder (a int) with (autovacuum_enabled = off);
+create table younger () inherits (elder) with (autovacuum_enabled = off);
+create table youngest () inherits (younger) with (autovacuum_enabled = off);
+insert into younger values (1);
+insert into youngest values (1);
+analyze only elder;
+select tablename from pg_stats where tablename like 'young%' and not inherited order by 1;
+analyze elder (a);
+select tablename from pg_stats where tablename like 'young%' and not inherited order by 1;
+create unlogged table sliced (a int) partition by list (a);
+create table sliced (a int) partition by list (a);
+alter table sliced set unlogged;
+alter table sliced set logged;

@@ -68,3 +68,26 @@ delete from unit;
 create table stay (id int, valid int4range, primary key (id, valid without overlaps)) partition by list (id);
 create table stay_1 (id int, valid int4range, primary key (id, valid));
 alter table stay attach partition stay_1 for values in (1);
+-- A temporal primary key determines the other columns of a group.
+create table rate (id int, valid int4range, amount int, primary key (id, valid without overlaps));
+insert into rate select 1, int4range(g * 10, g * 10 + 10), g from generate_series(1, 300) g where g <> 200;
+insert into rate values (1, '(,10)', 0), (1, '[4000,)', 0), (1, '[3010,3900)', 0), (2, '[0,5)', 0);
+create view totals as select amount, count(*) from rate group by id, valid;
+select sum(amount), sum(count) from totals;
+select amount from rate group by id;
+select count(*) from pg_depend where refobjid = (select oid from pg_constraint where conname = 'rate_pkey') and deptype = 'n';
+alter table rate drop constraint rate_pkey;
+-- A parent with many periods is searched by ranges.
+create table charge (id int, during int4range, foreign key (id, period during) references rate);
+insert into charge values (1, '[15,16)'), (2, '[1,2)'), (1, '[2995,3500)'), (1, '[5000,)'), (1, '(,25)');
+insert into charge values (1, '[10,2000)');
+insert into charge values (1, '[2010,2011)');
+insert into charge values (1, '[1999,2001)');
+insert into charge values (1, '[2009,2011)');
+insert into charge values (1, '[3899,4001)');
+delete from rate where amount = 300;
+delete from rate where amount = 250;
+insert into charge values (1, '[2500,2501)');
+drop table charge;
+alter table rate drop constraint rate_pkey cascade;
+select to_regclass('totals');

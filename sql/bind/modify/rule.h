@@ -6,15 +6,8 @@
 #ifndef SQL_BIND_MODIFY_RULE_H
 #define SQL_BIND_MODIFY_RULE_H
 
-#include "sql/ast/ast_rule.h"
 #include "sql/bind/rule_rows.h"
-
-/* A rule with its text parsed. */
-struct sql_rule {
-	const struct cl_object *relation;
-	const struct cl_rule *stored;
-	const struct sql_rule_stmt *tree;
-};
+#include "sql/bind/stored_rule.h"
 
 struct sql_product {
 	const struct sql_stmt *stmt;
@@ -81,9 +74,8 @@ struct err *sql_rule_values(
 
 /* ---- rule_define.c ---- */
 
-/* Binds the condition and the actions of a rule in b->env, which is that of its
- * text, with PostgreSQL's errors for CREATE RULE. Nothing of it can run. */
-struct err *sql_bind_rule_text(struct sql_bind *b, const struct sql_rule *r);
+/* Gives PostgreSQL's errors for CREATE RULE. Nothing of the result can run. */
+sql_rule_binder sql_bind_stored_rule;
 /* Checks a CREATE RULE, and makes the stored form of its text. */
 struct err *sql_rule_define(struct arena *a, const struct sql_env *env,
     const struct cl_object *relation, const struct sql_stmt *s,

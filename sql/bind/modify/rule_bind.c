@@ -3,10 +3,10 @@
 #include "cluster/system_column.h"
 #include "sql/access/need.h"
 #include "sql/bind/change.h"
+#include "sql/bind/generation.h"
 #include "sql/bind/modify/rule.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/user_value.h"
-#include "sql/define/column_expr.h"
 #include "sql/rewrite/target.h"
 
 /* ---- the environment of a rule ---- */

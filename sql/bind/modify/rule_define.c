@@ -121,8 +121,8 @@ bind_action(
 		   : NULL;
 }
 
-struct err *
-sql_bind_rule_text(struct sql_bind *b, const struct sql_rule *r)
+static struct err *
+bind_text(struct sql_bind *b, const struct sql_rule *r)
 {
 	const struct sql_rule_stmt *tree = r->tree;
 	struct sql_rule_rows *rows = placeholder_rows(b, r);
@@ -158,10 +158,18 @@ sql_rule_define(struct arena *a, const struct sql_env *env,
 
 	(void)sql_trace_start(a, b.env);
 	sql_stored_note_relation(b.env, &own, relation);
-	TRY(sql_bind_rule_text(&b, &r));
+	TRY(bind_text(&b, &r));
 	out->event = sql_event_of(r.tree->event);
 	out->instead = r.tree->instead;
 	out->conditional = r.tree->where != NULL;
 	out->definition = sql_recorded(b.env, s->text);
 	return NULL;
+}
+
+struct err *
+sql_bind_stored_rule(
+    struct sql_bind *b, const struct cl_rule *stored, struct sql_rule *out)
+{
+	TRY(sql_parse_rule(b->arena, b->env->catalog, stored, out));
+	return bind_text(b, out);
 }

@@ -111,7 +111,7 @@ binary_forms_read_back(void)
 		MUST(!ex_recv(a, v.type, -1, buf_view(&b), &back));
 		CHECK(!back.null && str_eq(back.u.s, v.u.s));
 		b.len--;
-		CHECK(ex_recv(a, v.type, -1, buf_view(&b), &back));
+		CHECK(ex_recv(a, v.type, -1, buf_view(&b), &back) != NULL);
 	}
 	arena_free(a);
 }

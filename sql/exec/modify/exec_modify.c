@@ -15,6 +15,7 @@
 #include "cluster/hierarchy.h"
 #include "sql/bind/modify/carried.h"
 #include "sql/constraint/lock_order.h"
+#include "sql/constraint/vanished.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/actions.h"
@@ -481,6 +482,8 @@ sort_out(struct modify *m, const struct items *all, struct items *now,
 			continue;
 		}
 		if (may_repeat && is_written(m, it)) {
+			/* A shadowed row is another row with that key. */
+			TRY(sql_check_unshadowed(m->arena, it->edit.stamp));
 			TRY(met_again(m, it));
 			continue;
 		}

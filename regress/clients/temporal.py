@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Foreign keys with PERIOD, and OLD in RETURNING, beside other transactions."""
+"""Foreign keys with PERIOD, and other features of 18, beside other transactions."""
 import os
 import random
 import sys
@@ -62,6 +62,36 @@ def a_child_and_its_parents_wait_for_each_other():
     c.cursor().execute("delete from child")
     equal(after(child, resize % 14), "23503")
     equal(after("delete from child", "delete from parent"), None)
+
+
+@claim
+def row_locks_of_a_parent_meet_its_children_and_its_key():
+    tables()
+    child = "insert into child values (1, '[1,2)')"
+    lock = "select from parent where span @> 1 for "
+    equal(after(lock + "update", child), None)
+    equal(after(child, lock + "update"), None)
+    equal(after(lock + "key share", "update parent set span = '[0,9)' where span @> 1"),
+          None)
+    holder = session("begin", "update parent set n = 1", lock + "no key update")
+    session("set lock_timeout = '5s'", child)
+    holder.close()
+
+
+@claim
+def validating_a_not_null_passes_writers():
+    c = tables()
+    c.cursor().execute("alter table parent add constraint filled not null n not valid")
+    writer = session("begin", "update parent set n = 1 where span @> 1")
+    validator = session("set lock_timeout = '5s'", "begin",
+                        "alter table parent validate constraint filled")
+    session("set lock_timeout = '5s'", "update parent set n = 2 where span @> 11")
+    validator.cursor().execute("commit")
+    writer.cursor().execute("commit")
+    equal(one(c, "select convalidated from pg_constraint where conname = 'filled'"),
+          True)
+    equal(one(c, "select sum(n) from parent"), 3)
+    equal(Later(session(), "update parent set n = null").end().pgcode, "23502")
 
 
 @claim

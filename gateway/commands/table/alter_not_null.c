@@ -5,6 +5,7 @@
 #include "cluster/temporal.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/not_null.h"
+#include "gateway/schema/pending_int.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/check.h"
 
@@ -94,6 +95,10 @@ set_not_null(struct gw_edit *e)
 				 "not supported");
 	e->column->flags |= CL_COL_NOT_NULL;
 	if (check) {
+		/* Writers enforce the check already, so VALIDATE passes them.
+		 */
+		e->cosmetic = e->ch->stmt->pending &&
+			      e->ch->stmt->pending->manner == GW_DDL_PASSIVE;
 		e->unchanged = false;
 		return absorb_check(e, *check);
 	}

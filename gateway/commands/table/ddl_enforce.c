@@ -23,6 +23,10 @@ change_deferral(struct gw_altering *x, void *arg)
 		    "constraint \"%.*s\" of relation \"%.*s\" is not a foreign "
 		    "key constraint",
 		    STR_FMT(d->name), STR_FMT(x->table->name));
+	/* A replaced key would hold its parent too. */
+	if (old->u.foreign.deferrable == d->deferrable &&
+	    old->u.foreign.initially_deferred == d->initially_deferred)
+		return NULL;
 	o = *old;
 	o.u.foreign.deferrable = d->deferrable;
 	o.u.foreign.initially_deferred = d->initially_deferred;

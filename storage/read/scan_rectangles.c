@@ -14,12 +14,15 @@
 
 /* A cell with more entries is split. The limit grows with the rows that a
  * search has asked for, since it then needs whole cells anyway. */
-#define CELL_ENTRIES_MIN 16u
+#define CELL_ENTRIES_MIN 12u
 #define CELL_ENTRIES_MAX 128u
 #define CURVE_BITS       128u
 /* A cell is halved so often before the search looks at the index again. */
 #define HALVINGS_MIN 2u
 #define HALVINGS_MAX 12u
+/* The edge of a cell that faces an origin outside it is often empty. */
+#define HALVINGS_OUTSIDE 4u
+#define SPARSE_BITS      8u
 /* The steps of one slice, on the node's loop and in a thread. */
 #define STEPS_LOOP   8192u
 #define STEPS_THREAD (1u << 19)
@@ -244,9 +247,9 @@ cell_entries(const struct st_rectangles *r)
 
 /* Halves the cell again and again towards the origin, and queues all parts. */
 static void
-divide(struct st_rectangles *r, struct cell c, unsigned halvings)
+divide(struct st_rectangles *r, struct item nearest, unsigned halvings)
 {
-	struct item nearest = item_of(r, c);
+	unsigned scale = nearest.cell.scale;
 
 	for (;
 	     halvings && nearest.cell.bits < CURVE_BITS && !isnan(nearest.gap);
@@ -254,9 +257,8 @@ divide(struct st_rectangles *r, struct cell c, unsigned halvings)
 		struct ex_window last = last_corner(&nearest.cell);
 		unsigned bits = nearest.cell.bits + 1;
 		struct item halves[2] = {
-		    item_of(
-			r, cell_around(c.scale, &nearest.cell.corners, bits)),
-		    item_of(r, cell_around(c.scale, &last, bits))};
+		    item_of(r, cell_around(scale, &nearest.cell.corners, bits)),
+		    item_of(r, cell_around(scale, &last, bits))};
 		bool upper =
 		    isnan(halves[0].gap) || halves[1].gap < halves[0].gap;
 
@@ -266,27 +268,31 @@ divide(struct st_rectangles *r, struct cell c, unsigned halvings)
 	push(r, &nearest);
 }
 
-/* Shrinks a full cell to its first and last entry. How closely the first ones
- * lie together suggests how small the parts should be. */
+/* How closely the first entries of a full cell lie together suggests how small
+ * its parts should be. If they are very close, the rest of the cell may be
+ * empty, so it first shrinks to its last entry. */
 static void
 split(struct st_rectangles *r, const struct cell *c, const struct entry *first,
     const struct entry *sampled)
 {
+	unsigned dense = common_bits(&first->rectangle, &sampled->rectangle);
 	struct ex_window corner = last_corner(c);
-	unsigned bits = c->bits, dense;
+	unsigned bits = c->bits;
 	struct entry last;
+	struct item whole;
 	struct str k, v;
 
-	if (kv_seek_before(r->cur,
+	if (dense > bits + SPARSE_BITS &&
+	    kv_seek_before(r->cur,
 		cl_key_after_prefix(r->arena, key_at(r, c->scale, &corner)), &k,
 		&v) &&
 	    read_entry(r, k, &last))
 		bits = (unsigned)u64_max(
 		    bits, common_bits(&first->rectangle, &last.rectangle));
-	dense = common_bits(&first->rectangle, &sampled->rectangle);
-	divide(r, cell_around(c->scale, &first->rectangle, bits),
-	    (unsigned)u64_min(
-		u64_max(dense, bits + HALVINGS_MIN) - bits, HALVINGS_MAX));
+	whole = item_of(r, cell_around(c->scale, &first->rectangle, bits));
+	divide(r, whole,
+	    (unsigned)u64_min(u64_max(dense, bits + HALVINGS_MIN) - bits,
+		whole.gap > 0 ? HALVINGS_OUTSIDE : HALVINGS_MAX));
 }
 
 static void
@@ -366,7 +372,9 @@ st_rectangles_start(struct st_rectangles *r, const struct ex_rect *origin)
 	r->wanted = 0;
 	for (unsigned scale = 0; scale <= EX_BOX_CLASS_MAX; scale++)
 		if (r->classes >> scale & 1)
-			divide(r, cell_around(scale, &(struct ex_window){0}, 0),
+			divide(r,
+			    item_of(r,
+				cell_around(scale, &(struct ex_window){0}, 0)),
 			    0);
 }
 

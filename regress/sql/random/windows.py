@@ -24,6 +24,7 @@ from claims import check, claim, equal, main  # noqa: E402
 FULL = os.environ.get("SKAIDB_FULL") == "1"
 SHARDS = int(os.environ.get("RANDOM_SHARDS", 1))
 ROWS = 900
+TYPES = {"g": "geometry", "h": "geography", "p": "point", "b": "box"}
 OPERATORS = "&& && &&& ~ @ ~= = ~~ @@ ~~= &/& @>> <<@ ~== << >> &< &> <<| |>> &<| |&>"
 PREDICATES = ("Intersects Contains ContainsProperly Within Covers CoveredBy Touches"
               " Crosses Overlaps Equals OrderingEquals")
@@ -63,7 +64,8 @@ def wkb(kind, parts, z=False):
 
 
 def connect():
-    conn = psycopg2.connect(host="127.0.0.1", port=os.environ["PGPORT"], user="postgres")
+    conn = psycopg2.connect(host="127.0.0.1", port=os.environ["PGPORT"],
+                            user="postgres")
     conn.autocommit = True
     return conn.cursor()
 
@@ -77,7 +79,8 @@ class Shapes:
         self.unit = r.choice([1e-7, 1, 1, 1e5])
         self.centres = {
             False: [(0, 0), (-70, 40), (r.uniform(-1e3, 1e3), r.uniform(-1e3, 1e3))],
-            True: [(180, 10), (-180, -50), (20, 90), (0, -90), (0, 0), (90, 0), (8, 50)]}
+            True: [(180, 10), (-180, -50), (20, 90), (0, -90), (0, 0), (90, 0),
+                   (8, 50)]}
 
     def place(self, globe):
         r = self.r
@@ -113,7 +116,7 @@ class Shapes:
     def value(self, column):
         r, globe = self.r, column == "h"
         if r.random() < 0.02:
-            return "null::" + dict(g="geometry", h="geography", p="point", b="box")[column]
+            return "null::" + TYPES[column]
         if column in "pb":
             a, _, c, _ = (p if abs(sum(p)) < 1e100 or not math.isfinite(sum(p))
                           else (1e90, 0) for p in self.corners(False))
@@ -210,8 +213,8 @@ class Trial:
         if kind != "lateral":
             return kind, self.nearest(column, other, where)
         inner = self.nearest(column, "o.v", where + r.choice(["", " and id <> o.k"]))
-        return kind, (f"select k, n.* from (select id as k, {column} as v from plain where"
-                      f" id % 70 = {r.randrange(70)}) o, lateral ({inner}) n"
+        return kind, (f"select k, n.* from (select id as k, {column} as v from plain"
+                      f" where id % 70 = {r.randrange(70)}) o, lateral ({inner}) n"
                       " order by k, n::text")
 
     def ask(self, sql, in_block):
@@ -231,8 +234,8 @@ class Trial:
         self.counts["queries"] += 1
         if got != want:
             self.counts["different"] += 1
-            print(f"-- seed {self.seed}\n{sql};\n-- {got!s:.400}\n-- scan: {want!s:.400}",
-                  flush=True)
+            print(f"-- seed {self.seed}\n{sql};\n-- {got!s:.400}\n"
+                  f"-- scan: {want!s:.400}", flush=True)
         return got == want
 
     def compare_behind_writes(self, n):

@@ -27,7 +27,6 @@ struct division {
 static void
 divide_leaf(struct geo *leaf, void *arg)
 {
-	const struct geo_ellipsoid unit = {1, 0};
 	const struct geo_point *old = leaf->points;
 	struct division *d = arg;
 	uint32_t n = leaf->n;
@@ -36,20 +35,29 @@ divide_leaf(struct geo *leaf, void *arg)
 		return;
 	leaf->n = leaf->room = 0;
 	for (uint32_t i = 0; i + 1 < n; i++) {
-		double angle = ex_geo_geodesic(unit, old[i], old[i + 1], NULL);
+		struct geo_vector from = ex_geo_vector_of(old[i]);
+		struct geo_vector to = ex_geo_vector_of(old[i + 1]);
+		double angle = ex_geo_angle(from, to);
 		uint32_t pieces = 1;
 
+		guard_poll();
 		if (n > 2 && ex_geo_same_point(old[i], old[i + 1]))
 			continue;
 		while (angle / pieces > d->longest && pieces <= GEO_POINTS_MAX)
 			pieces *= 2;
 		if ((d->points += pieces) > GEO_POINTS_MAX)
 			return;
-		for (uint32_t k = 0; k < pieces; k++) {
+		ex_geo_add_point(d->arena, leaf, old[i]);
+		for (uint32_t k = 1; k < pieces; k++) {
+			double part = (double)k / pieces;
+			struct geo_point p =
+			    ex_geo_between(old[i], old[i + 1], part);
+			struct geo_point place = ex_geo_place_of(
+			    ex_geo_toward(from, to, part * angle));
+
 			guard_poll();
 			ex_geo_add_point(d->arena, leaf,
-			    along_edge(
-				unit, old[i], old[i + 1], (double)k / pieces));
+			    (struct geo_point){place.x, place.y, p.z, p.m});
 		}
 	}
 	/* A degenerate line or ring stays well-formed. */

@@ -7,7 +7,8 @@
 /* In degrees. */
 #define UTM_ZONE_WIDTH 6
 #define POLAR_LATITUDE 70
-#define REGION_SIZE    25
+#define REGION_SIZE    20
+#define BAND           30
 #define HEMISPHERE     170
 
 static double
@@ -32,17 +33,26 @@ box_around(struct geo_box p, struct geo_box q)
 	    east > 180 ? east - 360 : east, fmax(p.ymax, q.ymax)};
 }
 
-/* Small shapes get PostGIS's choice, a polar projection or a zone of UTM. A
- * larger one gets an azimuthal projection around its middle, which is rounded
- * so that the sandbox can reuse the transformation. */
+static double
+middle_of_cell(double degrees, double size)
+{
+	return (floor(degrees / size) + 0.5) * size;
+}
+
+/* Shapes up to the size of a region get PostGIS's choice: a polar projection, a
+ * zone of UTM, or the azimuthal projection of a cell. For larger ones it takes
+ * Mercator's, whose metres are wrong away from the equator. Here they get an
+ * azimuthal projection around their middle, which is rounded so that the
+ * sandbox can reuse the transformation. */
 static const char *
 projection_for(struct arena *a, const struct geo_box *box)
 {
 	double width = width_of(box), height = box->ymax - box->ymin;
 	double lon = remainder(box->xmin + width / 2, 360);
 	double lat = (box->ymin + box->ymax) / 2;
+	double zone = fabs(lat) < BAND ? 30 : fabs(lat) < 2 * BAND ? 45 : 90;
 
-	if (fabs(lat) > POLAR_LATITUDE && height < 2 * REGION_SIZE)
+	if (fabs(lat) > POLAR_LATITUDE && height < 45)
 		return lat > 0 ? "+proj=laea +lat_0=90 +lon_0=-40"
 			       : "+proj=laea +lat_0=-90 +lon_0=0";
 	if (width < UTM_ZONE_WIDTH)
@@ -50,6 +60,9 @@ projection_for(struct arena *a, const struct geo_box *box)
 		    (int)fmin(floor((lon + 180) / UTM_ZONE_WIDTH + 1e-8), 59) +
 			1,
 		    lat < -1e-8 ? " +south" : "");
+	if (width < zone && height < REGION_SIZE)
+		return arena_printf(a, "+proj=laea +lat_0=%g +lon_0=%g",
+		    middle_of_cell(lat, BAND), middle_of_cell(lon, zone));
 	if (width < HEMISPHERE)
 		return arena_printf(a, "+proj=laea +lat_0=%d +lon_0=%d",
 		    5 * (int)round(lat / 5), 5 * (int)round(lon / 5));
@@ -91,7 +104,7 @@ to_plane(struct arena *a, const struct val *args, int n, struct plane *out)
 	    projection_for(a, &box), e.major, e.flattening));
 	for (int i = 0; i < n; i++)
 		TRY(ex_geo_reproject(a,
-		    ex_geo_recipe_of_pipeline(a, pipeline, true),
+		    ex_geo_recipe_of_pipeline(a, pipeline, true), NULL,
 		    out->shapes[i]));
 	out->back = ex_geo_recipe_of_pipeline(a, pipeline, false);
 	return NULL;
@@ -104,7 +117,7 @@ from_plane(
 	if (!g)
 		return NULL;
 	if (p->back.len && !ex_geo_is_empty(g))
-		TRY(ex_geo_reproject(a, p->back, g));
+		TRY(ex_geo_reproject(a, p->back, NULL, g));
 	return ex_geo_make_geography(a, g, out);
 }
 

@@ -2,7 +2,8 @@
  *
  *   request  the recipe (with its length), then x, y and z of each point
  *   recipe   its kind (1), then the texts of two systems or of one pipeline
- *   reply    an error or none, then the points */
+ *   reply    an error or none, PROJ's definition of the operation (with its
+ *            length), then the points */
 #include <math.h>
 #include <proj.h>
 #include <stdio.h>
@@ -21,6 +22,9 @@ enum recipe_kind { BETWEEN_SYSTEMS, FORWARD, INVERSE };
 struct operation {
 	struct str recipe; /* from malloc */
 	PJ *pj;
+	/* Otherwise PROJ chooses an operation for each point, and its
+	 * definition is that of the last choice. */
+	bool is_single;
 };
 
 /* The most recently used operation is the first. */
@@ -257,6 +261,14 @@ create(struct arena *a, struct str recipe, PJ **out)
 	return NULL;
 }
 
+static const char *
+definition_of(PJ *pj)
+{
+	const char *text = proj_pj_info(pj).definition;
+
+	return text ? text : "";
+}
+
 static struct err *
 operation_for(struct arena *a, struct str recipe, PJ **out)
 {
@@ -278,7 +290,9 @@ operation_for(struct arena *a, struct str recipe, PJ **out)
 		}
 		proj_destroy(found.pj);
 		found = (struct operation){
-		    {memcpy(copy, recipe.p, recipe.len), recipe.len}, *out};
+		    {memcpy(copy, recipe.p, recipe.len), recipe.len}, *out,
+		    strncmp(definition_of(*out), "proj=", strlen("proj=")) ==
+			0};
 	}
 	memmove(proj.cache + 1, proj.cache, i * sizeof *proj.cache);
 	proj.cache[0] = found;
@@ -287,7 +301,7 @@ operation_for(struct arena *a, struct str recipe, PJ **out)
 }
 
 static struct err *
-transform_points(struct arena *a, struct cur *request, struct buf *points)
+transform_points(struct arena *a, struct cur *request, struct buf *reply)
 {
 	struct str recipe = cur_lenstr(request);
 	PJ_DIRECTION way = recipe.p[0] == INVERSE ? PJ_INV : PJ_FWD;
@@ -296,6 +310,8 @@ transform_points(struct arena *a, struct cur *request, struct buf *points)
 
 	TRY(start_proj(a));
 	TRY(operation_for(a, recipe, &pj));
+	buf_lenstr(
+	    reply, str_c(proj.cache[0].is_single ? definition_of(pj) : ""));
 	takes_radians = proj_angular_input(pj, way);
 	gives_radians = proj_angular_output(pj, way);
 	while (request->left && cur_ok(request)) {
@@ -314,9 +330,9 @@ transform_points(struct arena *a, struct cur *request, struct buf *points)
 			    proj_context_errno_string(proj.context, code),
 			    code);
 		for (int i = 0; i < 3; i++)
-			buf_double(points, gives_radians && i < 2
-					       ? proj_todeg(p.v[i])
-					       : p.v[i]);
+			buf_double(reply, gives_radians && i < 2
+					      ? proj_todeg(p.v[i])
+					      : p.v[i]);
 	}
 	return NULL;
 }
@@ -391,18 +407,32 @@ take_points(struct geo *leaf, void *reply)
 }
 
 struct err *
-ex_geo_reproject(struct arena *a, struct str recipe, struct geo *g)
+ex_geo_reproject(struct arena *a, struct str recipe, struct geo_shortcut *known,
+    struct geo *g)
 {
 	struct buf request;
-	struct str reply;
+	struct str reply, definition;
+	struct geo_utm utm;
 	struct cur c;
 
+	if (known && str_eq(buf_view(&known->recipe), recipe) &&
+	    ex_geo_utm_apply(&known->utm, g))
+		return NULL;
 	buf_init(&request, a);
 	buf_lenstr(&request, recipe);
 	ex_geo_each_leaf(g, put_points, &request);
 	TRY(sandbox_call_library(a, serve, buf_view(&request), &reply));
 	c = cur_of(reply);
 	TRY(sandbox_get_error(a, &c));
+	definition = cur_lenstr(&c);
+	/* The first row must get the same digits as the others. */
+	if (known && recipe.p[0] != INVERSE &&
+	    ex_geo_utm_recognize(arena_cstr(a, definition), &utm)) {
+		buf_set(&known->recipe, recipe);
+		known->utm = utm;
+		if (ex_geo_utm_apply(&utm, g))
+			return NULL;
+	}
 	ex_geo_each_leaf(g, take_points, &c);
 	ASSERT(cur_done(&c));
 	return NULL;

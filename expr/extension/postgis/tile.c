@@ -143,6 +143,7 @@ crossing(
 	return at;
 }
 
+/* Also sorts the points, and drops repeated ones. */
 static void
 clip_points(const struct tile *t, struct geo *multi)
 {
@@ -150,7 +151,8 @@ clip_points(const struct tile *t, struct geo *multi)
 	uint32_t n = 0;
 
 	for (uint32_t i = 0; i < multi->n; i++)
-		if (is_within(&t->clip, multi->parts[i]->points[0]))
+		if (!t->clips ||
+		    is_within(&t->clip, multi->parts[i]->points[0]))
 			kept[n++] = multi->parts[i]->points[0];
 	guard_sort(kept, n, sizeof *kept, ex_geo_compare_points);
 	multi->n = 0;
@@ -235,18 +237,16 @@ clip(struct tile *t, struct geo *multi)
 		return multi;
 	if (!ex_geo_boxes_meet(&t->clip, &box))
 		return pieces;
-	if (multi->kind == GEO_MULTIPOINT) {
-		clip_points(t, multi);
-	} else if (ex_geo_box_covers(&t->clip, &box)) {
+	if (ex_geo_box_covers(&t->clip, &box))
 		return multi;
-	} else if (multi->kind == GEO_MULTIPOLYGON) {
+	if (multi->kind == GEO_MULTIPOLYGON) {
 		ex_geo_each_leaf(multi, clip_ring, t);
-	} else {
-		for (uint32_t i = 0; i < multi->n; i++)
-			clip_line(t, multi->parts[i], pieces);
-		return pieces;
+		return multi;
 	}
-	return multi;
+	pieces->has_z = pieces->has_m = false;
+	for (uint32_t i = 0; i < multi->n; i++)
+		clip_line(t, multi->parts[i], pieces);
+	return pieces;
 }
 
 /* Rounds to pixels, and drops the vertices and parts that add nothing. */
@@ -344,7 +344,7 @@ read_tile(struct arena *a, const struct val *args, struct tile *t)
 	*t = (struct tile){.arena = a,
 	    .x_scale = extent / (bounds.xmax - bounds.xmin),
 	    .y_scale = -extent / (bounds.ymax - bounds.ymin),
-	    .clips = args[4].null || args[4].u.b,
+	    .clips = (args[4].null || args[4].u.b) && buffer >= 0,
 	    .clip = {-buffer, -buffer, extent + buffer, extent + buffer}};
 	t->x_offset = -bounds.xmin * t->x_scale;
 	t->y_offset = -bounds.ymax * t->y_scale;
@@ -373,7 +373,7 @@ BODY(to_tile)
 	g = highest_parts(a, g);
 	head = ex_geo_head(args[0]);
 	if (g->kind == GEO_MULTIPOINT) {
-		g = clip(&t, g);
+		clip_points(&t, g);
 	} else {
 		/* What is smaller than half a pixel is not drawn. */
 		if ((head.box.xmax - head.box.xmin) * t.x_scale < 0.5 &&

@@ -71,14 +71,19 @@ ex_geo_call_reads_systems(const struct expr *e)
 }
 
 static struct err *
-apply(struct arena *a, struct str recipe, struct val v, int32_t srid,
+apply(const struct ex_ctx *ctx, struct str recipe, struct val v, int32_t srid,
     struct val *out)
 {
-	struct geo *g = ex_geo_decode(a, v);
+	struct geo *g = ex_geo_decode(ctx->arena, v);
+	struct arena *lasting;
+	struct geo_shortcut *known =
+	    ex_site_state(ctx, sizeof *known, &lasting);
 
-	TRY(ex_geo_reproject(a, recipe, g));
+	if (!known->recipe.arena)
+		buf_init(&known->recipe, lasting);
+	TRY(ex_geo_reproject(ctx->arena, recipe, known, g));
 	g->srid = srid;
-	return ex_geo_encode(a, g, out);
+	return ex_geo_encode(ctx->arena, g, out);
 }
 
 static struct err *
@@ -96,9 +101,10 @@ recipe_for(struct arena *a, int32_t from, int32_t to, struct str *out)
 	return NULL;
 }
 
-struct err *
-ex_geo_transform(struct arena *a, struct val v, int32_t to, struct val *out)
+static struct err *
+transform(const struct ex_ctx *ctx, struct val v, int32_t to, struct val *out)
 {
+	struct arena *a = ctx->arena;
 	int32_t from = ex_geo_head(v).srid;
 	bool is_invalid = false;
 	struct str recipe;
@@ -116,7 +122,7 @@ ex_geo_transform(struct arena *a, struct val v, int32_t to, struct val *out)
 	}
 	if (!is_built_in(from) || !is_built_in(to)) {
 		TRY(recipe_for(a, from, to, &recipe));
-		return apply(a, recipe, v, to, out);
+		return apply(ctx, recipe, v, to, out);
 	}
 	g = ex_geo_decode(a, v);
 	ex_geo_each_leaf(g,
@@ -128,10 +134,16 @@ ex_geo_transform(struct arena *a, struct val v, int32_t to, struct val *out)
 	return ex_geo_encode(a, g, out);
 }
 
+struct err *
+ex_geo_transform(struct arena *a, struct val v, int32_t to, struct val *out)
+{
+	return transform(&(struct ex_ctx){.arena = a}, v, to, out);
+}
+
 BODY(to_srid)
 {
 	UNUSED(n);
-	return ex_geo_transform(ctx->arena, args[0], (int32_t)args[1].u.i, out);
+	return transform(ctx, args[0], (int32_t)args[1].u.i, out);
 }
 
 static struct err *
@@ -156,34 +168,36 @@ BODY(with_text)
 	TRY(system_of(ctx->arena, args[n > 2 ? 2 : 1], &to));
 	if (!from.exists || !to.exists)
 		return NULL;
-	return apply(ctx->arena, ex_geo_recipe_between(ctx->arena, &from, &to),
+	return apply(ctx, ex_geo_recipe_between(ctx->arena, &from, &to),
 	    args[0], last.type == EX_INT4 ? ex_geo_clamp_srid(last.u.i) : 0,
 	    out);
 }
 
 static struct err *
-run_pipeline(
-    struct arena *a, const struct val *args, bool forward, struct val *out)
+run_pipeline(const struct ex_ctx *ctx, const struct val *args, bool forward,
+    struct val *out)
 {
-	return apply(a, ex_geo_recipe_of_pipeline(a, args[1].u.s, forward),
+	return apply(ctx,
+	    ex_geo_recipe_of_pipeline(ctx->arena, args[1].u.s, forward),
 	    args[0], ex_geo_clamp_srid(args[2].u.i), out);
 }
 
 BODY(pipeline)
 {
 	UNUSED(n);
-	return run_pipeline(ctx->arena, args, true, out);
+	return run_pipeline(ctx, args, true, out);
 }
 
 BODY(inverse_pipeline)
 {
 	UNUSED(n);
-	return run_pipeline(ctx->arena, args, false, out);
+	return run_pipeline(ctx, args, false, out);
 }
 
 #define TRANSFORM(id, name, body, ...)                                         \
 	GEO_FN(EX_BY_HOST | EX_SANDBOXED, id, name, body, GEOMETRY, GEOMETRY,  \
-	    __VA_ARGS__)
+	    __VA_ARGS__),                                                      \
+	    .wants_call = true
 
 static const struct ex_func funcs[] = {
     {TRANSFORM(FN_TO_SRID, "st_transform", to_srid, EX_INT4)},

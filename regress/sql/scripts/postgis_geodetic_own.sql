@@ -1,0 +1,59 @@
+-- skaidb
+-- Geography, projections and tiles: errors, and the answers that PostGIS 3.3 lacks or gets wrong.
+create extension postgis;
+create function state(query text) returns text language plpgsql as $$
+begin
+    execute 'select ' || query;
+    return 'none';
+exception when others then
+    return sqlstate || ' ' || sqlerrm;
+end $$;
+insert into spatial_ref_sys values (910001, null, null, null, '+proj=longlat +ellps=bessel'),
+    (910002, null, null, null, '+proj=longlat +ellps=bessel +nadgrids=/nonexistent/grid');
+
+select state(q) from unnest(array[
+    $$ST_Point(1, 1, 3857)::geography$$, $$ST_Point(1, 1, 99)::geography$$, $$'CIRCULARSTRING(0 0,1 1,2 0)'::geography$$,
+    $$ST_Length('SRID=910001;LINESTRING(0 0,1 1)'::geography)$$,
+    $$ST_Distance('POINT(0 0)'::geography, 'SRID=4269;POINT(0 0)'::geography)$$,
+    $$ST_Project('POINT(0 0)'::geography, 3e7, 1)$$, $$ST_Segmentize('LINESTRING(0 0,90 0)'::geography, 1e-9)$$,
+    $$ST_LineInterpolatePoints('LINESTRING(0 0,90 0)'::geography, 1e-300)$$, $$'SPHEROID["x",1]'::spheroid$$,
+    $$ST_Transform(ST_Point(1, 1), 3857)$$, $$ST_Transform(ST_Point(1, 91, 4326), 3857)$$,
+    $$ST_Transform(ST_Point(1, 1, 4326), 99)$$, $$ST_Transform(ST_Point(1, 1, 4326), 'x y z')$$,
+    $$ST_TileEnvelope(1, 2, 0)$$, $$ST_AsMVTGeom(ST_Point(1, 1), 'BOX(0 0,0 1)')$$, $$ST_AsMVT(1)$$,
+    $$ST_AsMVT(t) from (select 1 n) t$$, $$ST_AsMVT(t, 'a', 1, 'g', 'id') from (select ST_Point(1, 1) g) t$$]) q;
+
+-- No text makes PROJ open a file outside its own directory.
+select state(format('ST_Transform(ST_Point(1, 1, 4326), %L)', t)) from unnest(array[
+    '+init=/nonexistent/file:1', '+proj=longlat +ellps=bessel +nadgrids=@../grid',
+    '+proj=longlat +ellps=bessel +nadgrids = /nonexistent/grid', '+proj=longlat +datum=WGS84 +geoidgrids=./grid',
+    'GEOGCS["a",DATUM["b",SPHEROID["c",6378000,300],EXTENSION["PROJ4_GRIDS","/nonexistent/grid"]],PRIMEM["Greenwich",0],UNIT["degree",0.0174532925199433]]',
+    '+proj=merc +a=6378137 +b=6378137 +nadgrids=@null']) t;
+select state($$ST_Transform(ST_Point(1, 1, 4326), 910002)$$);
+select state(format('ST_TransformPipeline(ST_Point(1, 1), %L)', t)) from unnest(array[
+    '+proj=tinshift +file="/nonexistent/file"', '+proj=pipeline +step +proj=hgridshift +grids="a b/../../grid"']) t;
+
+-- Each statement sees the present definition of a user's system.
+begin;
+insert into spatial_ref_sys values (910003, null, null, null, '+proj=eqc +datum=WGS84 +x_0=1');
+select ST_AsText(ST_Transform(ST_Point(0, 0, 4326), 910003), 3);
+update spatial_ref_sys set proj4text = '+proj=eqc +datum=WGS84 +x_0=2' where srid = 910003;
+select ST_AsText(ST_Transform(ST_Point(0, 0, 4326), 910003), 3);
+rollback;
+select state($$ST_Transform(ST_Point(0, 0, 4326), 910003)$$);
+
+select ST_AsText(ST_TransformPipeline(ST_Point(2, 49), op), 1), ST_AsEWKT(ST_InverseTransformPipeline(ST_Point(426858, 5427937.5), op, 4326), 5)
+from unnest(array['urn:ogc:def:coordinateOperation:EPSG::16031', '+proj=utm +zone=31']) op;
+
+select ST_AsText(ST_ClosestPoint(l, p), 6), ST_AsText(ST_ShortestLine(p, l), 6), round(ST_LineLocatePoint(l, p)::numeric, 6),
+    ST_AsText(ST_LineInterpolatePoint(l, 0.2), 6), ST_AsText(ST_LineInterpolatePoints(l, 0.4), 6),
+    ST_AsText(ST_LineSubstring(l, 0.2, 0.5), 6), ST_AsText(ST_Project(p, 'POINT(0 6)'::geography, 1000), 6)
+from (select 'LINESTRING(0 0,10 10,10 50)'::geography l, 'POINT(0 5)'::geography p) s;
+
+-- A hole moves the centroid away from it, and is not covered.
+select ST_AsText(ST_Centroid(holed), 3), ST_Covers(holed, holed), ST_Covers(holed, whole), ST_Covers(whole, holed),
+    ST_Covers(holed, 'POLYGON((1 1,4 1,4 4,1 4,1 1))'::geography), ST_Covers(holed, 'LINESTRING(1 1,4 4)'::geography),
+    ST_Covers(holed, 'LINESTRING(1 2,1 6)'::geography)
+from (select 'POLYGON((0 0,10 0,10 10,0 10,0 0),(1 1,4 1,4 4,1 4,1 1))'::geography holed,
+    'POLYGON((0 0,10 0,10 10,0 10,0 0))'::geography whole) s;
+
+select 'SPHEROID["WGS 84",6378137,298.257223563]'::spheroid, ST_Length2DSpheroid('LINESTRING(0 0 0,0 0 5)', 'SPHEROID["x",1000,0]');

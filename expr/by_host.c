@@ -2,6 +2,7 @@
 
 #include "expr/datetime/zone_abbrev.h"
 #include "expr/datetime/zone_rules.h"
+#include "expr/extension/extension.h"
 #include "expr/func.h"
 #include "expr/property.h"
 
@@ -12,11 +13,28 @@ has_property_ev(const struct expr *e, void *arg)
 	       e->u.func->properties & *(const unsigned *)arg;
 }
 
+static bool
+holds_geography(uint32_t type)
+{
+	return type == EX_GEOGRAPHY || ex_type_elem(type) == EX_GEOGRAPHY;
+}
+
+/* Trigonometry computes the box of a new geography. The casts from text and
+ * between arrays serve all types, so they cannot have the property. */
+static bool
+by_host_ev(const struct expr *e, void *arg)
+{
+	(void)arg;
+	return has_property_ev(e, &(unsigned){EX_BY_HOST | EX_SANDBOXED}) ||
+	       (e->node == EX_CALL && e->n_args == 1 &&
+		   holds_geography(e->type) &&
+		   !holds_geography(e->args[0]->type));
+}
+
 bool
 ex_is_by_host(const struct expr *e)
 {
-	return e && ex_any_node(e, has_property_ev,
-			&(unsigned){EX_BY_HOST | EX_SANDBOXED});
+	return e && ex_any_node(e, by_host_ev, NULL);
 }
 
 bool

@@ -6,7 +6,7 @@
 
 #include "expr/expr.h"
 
-/* Whether e calls a function that is EX_BY_HOST. */
+/* Whether e calls a function that is EX_BY_HOST, or casts to geography. */
 bool ex_is_by_host(const struct expr *e);
 /* Whether e calls a function that is EX_SANDBOXED. */
 bool ex_is_sandboxed(const struct expr *e);

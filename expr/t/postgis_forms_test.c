@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "base/float_bits.h"
+#include "expr/by_host.h"
 #include "expr/extension/postgis/formats.h"
 #include "expr/extension/postgis/postgis.h"
 #include "expr/t/type_case.h"
@@ -175,6 +176,23 @@ equality_ignores_the_box(void)
 }
 
 static void
+casts_to_geography_depend_on_the_host(void)
+{
+	static const uint32_t casts[][2] = {{EX_TEXT, EX_GEOGRAPHY},
+	    {EX_GEOMETRY + 1, EX_GEOGRAPHY + 1}, {EX_TEXT, EX_GEOMETRY}};
+	struct arena *a = arena_new(NULL, "test");
+
+	for (size_t i = 0; i < sizeof casts / sizeof *casts; i++) {
+		struct expr *e = ex_const(a, val_null(casts[i][0]));
+
+		MUST(!ex_coerce(
+		    a, &ex_env_default, e, casts[i][1], -1, EX_EXPLICIT, &e));
+		CHECK(ex_is_by_host(e) == (casts[i][1] != EX_GEOMETRY));
+	}
+	arena_free(a);
+}
+
+static void
 modifiers_keep_their_numbers(void)
 {
 	static const struct {
@@ -247,5 +265,7 @@ CU_MAIN("postgis_forms", {"rows_keep_their_forms", rows_keep_their_forms},
     {"keys_keep_their_forms", keys_keep_their_forms},
     {"keys_sort_as_values", keys_sort_as_values},
     {"equality_ignores_the_box", equality_ignores_the_box},
+    {"casts_to_geography_depend_on_the_host",
+	casts_to_geography_depend_on_the_host},
     {"modifiers_keep_their_numbers", modifiers_keep_their_numbers},
     {"numbers_agree_with_the_c_library", numbers_agree_with_the_c_library})

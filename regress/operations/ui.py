@@ -229,6 +229,27 @@ def the_console_shows_exact_values_errors_and_history():
 
 
 @claim
+def the_console_draws_the_geometries_of_a_result():
+    cluster.query("create extension if not exists postgis")
+    tab("SQL console")
+    run("select name, g::geometry from (values "
+        "('lake', 'POLYGON((0 0,8 0,8 4,0 4,0 0),(1 1,2 1,2 2,1 1))'), "
+        "('bend', 'CIRCULARSTRING(0 0,2 2,4 0)'), ('%s', 'MULTIPOINT Z(0 0 9,8 4 9)'), "
+        "('far', 'SRID=3857;POINT(1 1)'), ('none', 'POINT EMPTY'), ('null', null)"
+        ") v (name, g)" % MARKUP.replace("'", "''"))
+    page.sees("#output header", "3 shapes", "0 0 to 8 4", "1 with another SRID")
+    drawn = page.script(
+        "return [...document.querySelectorAll('.map path')].map((path) => {"
+        "const { x, y, width, height } = path.getBBox();"
+        "return [path.textContent, ...[x, y, width, height].map(Math.round)]; })")
+    equal(drawn, [["Row 1\nname: lake", 52, 16, 896, 448],
+                  ["Row 2\nname: bend", 52, 240, 448, 224],
+                  ["Row 3\nname: " + MARKUP, 52, 16, 896, 448]])
+    page.click(".map button", "Zoom in")
+    equal(page.find(".map svg").get_dom_attribute("viewBox"), "250 120 500 240")
+
+
+@claim
 def the_console_stops_an_endless_result_and_cancels_a_statement():
     tab("SQL console")
     Select(page.find("[name=limit]")).select_by_value("100")

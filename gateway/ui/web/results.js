@@ -2,6 +2,7 @@
 import { ApiError } from './api.js';
 import { h } from './dom.js';
 import { clip, count, plural } from './format.js';
+import { map } from './map.js';
 import { empty, failure, note, notice, panel, table } from './widgets.js';
 
 /** @typedef {import('./api.js').Result} Result */
@@ -80,6 +81,9 @@ export function showAnswer({ answer, stopped }, sql, limit) {
     ...(answer.error === undefined ? notices(answer.notices) : showError(new ApiError(200, answer), sql)),
     stopped && notice('warn', 'The result is too large, so the console stopped reading it',
       'This cancels the run. If it writes, check whether its changes were applied.'),
-    ...results.map((result, i) => grid(result, results.length > 1 ? `Result ${i + 1}` : 'Result', limit)),
+    ...results.flatMap((result, i) => [
+      map(result.columns ?? [], result.types ?? [], (result.rows ?? []).slice(0, limit)),
+      grid(result, results.length > 1 ? `Result ${i + 1}` : 'Result', limit),
+    ]),
   ];
 }

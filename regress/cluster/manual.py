@@ -10,7 +10,8 @@ from manual_lib import Psql, blocks, pages
 # Their SQL adds, removes or waits for nodes, or changes the cluster's defaults, so
 # other programs run it.
 NEED_OWN_CLUSTER = {"membership", "placement", "replacing-a-node",
-                    "zones", "recovery", "lost-shards", "tutorial", "upgrades"}
+                    "zones", "recovery", "lost-shards", "tutorial", "upgrades",
+                    "postgis-tutorial"}
 cluster = None
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Follows the manual's tutorial as a reader does: every block in order, and all SQL
+"""Follows the manual's tutorials as a reader does: every block in order, and all SQL
 in one session. The page supplies all commands, waits and expected output.
 
 A command must print exactly the comments below it, where "..." matches one value. A
@@ -39,11 +39,10 @@ def run_commands(page, block):
     equal([line for line in page.sh(block).splitlines() if line], shown, block)
 
 
-@claim
-def the_tutorial_works_as_written():
+def follow(tutorial):
     with Page() as page, contextlib.ExitStack() as sessions:
         psql = None
-        for language, block in blocks("tutorial"):
+        for language, block in blocks(tutorial):
             if language == "sql":
                 for sql, shown in statements(block):
                     repeat = sql + "  -- repeat until:" in block
@@ -51,9 +50,19 @@ def the_tutorial_works_as_written():
                 continue
             equal(language, "sh", block)
             run_commands(page, block)
-            if block.startswith("psql "):
+            if re.fullmatch(r"psql [^'\"\n]*\n", block):
                 psql = sessions.enter_context(Psql(page.port, "postgres", page.dir))
         check(psql, "the tutorial opens no session")
+
+
+@claim
+def the_tutorial_works_as_written():
+    follow("tutorial")
+
+
+@claim
+def the_postgis_tutorial_works_as_written():
+    follow("postgis-tutorial")
 
 
 main()

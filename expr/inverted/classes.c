@@ -46,21 +46,35 @@ limit_at(double edge, double distance, bool limited)
 		       : HUGE_VAL;
 }
 
+/* An envelope that is the whole plane stays so. */
+static struct ex_rect
+window_around(struct val v, double distance, unsigned sides)
+{
+	struct ex_rect r = ex_shape_envelope(v);
+
+	sides = isfinite(distance) ? sides : 0;
+	distance = fmax(0, distance);
+	return (struct ex_rect){
+	    {-limit_at(-r.low.x, distance, sides & WEST),
+		-limit_at(-r.low.y, distance, sides & SOUTH)},
+	    {limit_at(r.high.x, distance, sides & EAST),
+		limit_at(r.high.y, distance, sides & NORTH)}};
+}
+
+struct ex_rect
+ex_shape_surroundings(struct val v, double distance)
+{
+	return window_around(v, distance, ALL_SIDES);
+}
+
 /* Finds the shapes that come within `distance` of v on the given sides. */
 static struct ex_term_query
 window_query(struct arena *a, uint32_t column, struct val v, double distance,
     unsigned sides)
 {
-	struct ex_rect r = ex_shape_envelope(v);
-
-	if (isinf(r.low.x) || !isfinite(distance))
+	if (isinf(ex_shape_envelope(v).low.x) || !isfinite(distance))
 		return any;
-	distance = fmax(0, distance);
-	return ex_term_window(a, column,
-	    (struct ex_rect){{-limit_at(-r.low.x, distance, sides & WEST),
-				 -limit_at(-r.low.y, distance, sides & SOUTH)},
-		{limit_at(r.high.x, distance, sides & EAST),
-		    limit_at(r.high.y, distance, sides & NORTH)}});
+	return ex_term_window(a, column, window_around(v, distance, sides));
 }
 
 static struct ex_term_query

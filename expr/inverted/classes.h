@@ -22,6 +22,10 @@ ex_is_spatial(uint32_t type)
 const struct ex_opclass *ex_built_in_class(
     const struct cl_index *x, uint32_t column);
 
+/* Returns a rectangle that meets the envelope of each built-in shape within
+ * `distance` of v. */
+struct ex_rect ex_shape_surroundings(struct val v, double distance);
+
 /* Whether e is a call of <-> or <#> on spatial values. */
 bool ex_is_spatial_distance(const struct expr *e);
 /* If e is the distance between an expression and a spatial constant, returns

@@ -4,9 +4,11 @@
 #include "cluster/catalog.h"
 #include "cluster/msg.h"
 #include "cluster/system_column.h"
+#include "expr/inverted/classes.h"
 
 #define FORMAT_BASIC    1
 #define FORMAT_EXTENDED 2
+#define SPATIAL_SIDE    4u
 
 static uint32_t
 side_exprs_max(const struct ex_program *p)
@@ -160,7 +162,9 @@ is_sound_agg(const struct ex_program_agg *call)
 static bool
 is_sound_side(const struct ex_program_side *s)
 {
-	for (uint32_t i = 0; i < s->n_keys; i++)
+	if (s->spatial && (s->n_keys != 1 || !ex_is_spatial(s->keys[0]->type)))
+		return false;
+	for (uint32_t i = 0; !s->spatial && i < s->n_keys; i++)
 		if (!has_key_form(s->keys[i]) ||
 		    !has_row_form(s->keys[i]->type))
 			return false;
@@ -246,7 +250,7 @@ put_join(struct buf *b, const struct ex_program_join *j)
 static void
 put_side(struct buf *b, const struct ex_program_side *s)
 {
-	buf_varint(b, s->kind);
+	buf_varint(b, s->kind + (s->spatial ? SPATIAL_SIDE : 0));
 	buf_varint(b, s->n_keys);
 	for (uint32_t i = 0; i < s->n_keys; i++)
 		ex_encode_optional(b, s->keys[i]);
@@ -348,7 +352,10 @@ get_join(struct arena *a, struct cur *c, struct ex_program_join *j)
 static struct err *
 get_side(struct arena *a, struct cur *c, struct ex_program_side *s)
 {
-	s->kind = (enum ex_side_kind)cur_at_most(c, EX_SIDE_ANTI);
+	uint32_t kind = cur_at_most(c, SPATIAL_SIDE + EX_SIDE_ANTI);
+
+	s->kind = (enum ex_side_kind)(kind % SPATIAL_SIDE);
+	s->spatial = kind >= SPATIAL_SIDE;
 	s->n_keys = cur_at_most(c, CL_KEY_COLUMNS_MAX);
 	s->keys = NEW_N(a, struct expr *, s->n_keys + 1);
 	for (uint32_t i = 0; i < s->n_keys; i++)

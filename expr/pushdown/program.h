@@ -19,6 +19,8 @@
  *   n_sides { kind n_keys { expression } n_columns { type }
  *             condition filter n_rows length { value: length + 1 or 0, bytes }
  * }
+ *
+ * From CL_FEATURE_POSTGIS on, 4 is added to the kind of a spatial side.
  */
 #ifndef EXPR_PUSHDOWN_PROGRAM_H
 #define EXPR_PUSHDOWN_PROGRAM_H
@@ -85,6 +87,9 @@ enum ex_side_kind { /* numbers travel */
  * columns follow those of the scan and of the earlier sides. */
 struct ex_program_side {
 	enum ex_side_kind kind;
+	/* The only key is a spatial value instead, which must meet a rectangle
+	 * of the side's row (ex_side_put_rects). `cond` then decides. */
+	bool spatial;
 	struct expr **keys; /* over those earlier columns */
 	uint32_t n_keys;
 	uint32_t *types; /* of the columns */

@@ -3,7 +3,8 @@
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/keymap.h"
 
-#define END UINT32_MAX
+#define END        UINT32_MAX
+#define RECT_BYTES 32u
 /* Integer keys index an array if it has no more entries for each row. */
 #define DIRECT_PER_ROW 4u
 
@@ -20,8 +21,12 @@ struct side {
 	uint64_t min, n_chains;
 	struct chain *chains; /* by that number */
 	uint32_t longest;
-	uint32_t *next;   /* by row */
-	struct val *vals; /* the columns of all rows */
+	/* Of a spatial side, in place of those. A row may have `longest` hits.
+	 */
+	const struct ex_rect_index *rects;
+	struct ex_rect_hits hits; /* that are left */
+	uint32_t *next;           /* by row */
+	struct val *vals;         /* the columns of all rows */
 	const struct ex_filter *cond, *filter;
 	/* Of the present row. */
 	struct val *keys;
@@ -43,6 +48,33 @@ ex_side_put(struct buf *rows, struct buf *scratch, struct val v)
 		ex_type(v.type)->row_enc(scratch, v);
 	buf_varint(rows, v.null ? 0 : scratch->len + 1);
 	buf_str(rows, buf_view(scratch));
+}
+
+void
+ex_side_put_rects(struct buf *rows, const struct ex_rects *r)
+{
+	buf_varint(rows, r->n * RECT_BYTES + 1);
+	for (uint32_t i = 0; i < r->n; i++) {
+		buf_double(rows, r->items[i].low.x);
+		buf_double(rows, r->items[i].low.y);
+		buf_double(rows, r->items[i].high.x);
+		buf_double(rows, r->items[i].high.y);
+	}
+}
+
+static bool
+get_rects(struct cur *c, struct ex_rects *r)
+{
+	uint32_t size = cur_at_most(c, 2 * RECT_BYTES + 1);
+
+	r->n = size / RECT_BYTES;
+	for (uint32_t i = 0; i < r->n; i++) {
+		r->items[i].low.x = cur_double(c);
+		r->items[i].low.y = cur_double(c);
+		r->items[i].high.x = cur_double(c);
+		r->items[i].high.y = cur_double(c);
+	}
+	return cur_ok(c) && r->n && size % RECT_BYTES == 1;
 }
 
 static bool
@@ -115,15 +147,11 @@ hash_rows(struct arena *a, struct side *s)
 	struct cur c = cur_of(d->rows);
 	int64_t *numbers;
 
-	/* A value takes at least one byte. */
-	if ((uint64_t)d->n_rows * (d->n_keys + d->n_columns) > d->rows.len)
-		return false;
 	for (uint32_t i = 0; i < d->n_keys; i++)
 		types[i] = d->keys[i]->type;
 	if (d->n_keys > 1 || !ex_is_int_ordered(*types))
 		s->map = ex_keymap_new(a, types, d->n_keys, d->n_rows);
 	s->n_chains = d->n_rows;
-	s->vals = NEW_N(a, struct val, d->n_rows * d->n_columns + 1);
 	numbers = NEW_N(a, int64_t, d->n_rows + 1);
 	for (uint32_t i = 0; i < d->n_rows; i++) {
 		if (!get_values(a, &c, types, d->n_keys, s->keys) ||
@@ -139,6 +167,61 @@ hash_rows(struct arena *a, struct side *s)
 	return cur_done(&c);
 }
 
+static bool
+index_rows(struct arena *a, struct side *s)
+{
+	const struct ex_program_side *d = s->def;
+	struct ex_rect_index *index = ex_rect_index_new(a);
+	struct cur c = cur_of(d->rows);
+	struct ex_rects r;
+
+	for (uint32_t i = 0; i < d->n_rows; i++) {
+		if (!get_rects(&c, &r) ||
+		    !get_values(a, &c, d->types, d->n_columns,
+			s->vals + i * d->n_columns))
+			return false;
+		ex_rect_index_add(index, &r);
+	}
+	ex_rect_index_finish(index);
+	s->rects = index;
+	s->longest = 1;
+	return cur_done(&c);
+}
+
+static bool
+read_rows(struct arena *a, struct side *s)
+{
+	const struct ex_program_side *d = s->def;
+
+	/* A value takes at least one byte. */
+	if ((uint64_t)d->n_rows * (d->n_keys + d->n_columns) > d->rows.len)
+		return false;
+	s->vals = NEW_N(a, struct val, d->n_rows * d->n_columns + 1);
+	return d->spatial ? index_rows(a, s) : hash_rows(a, s);
+}
+
+static struct err *
+too_many_matches(struct arena *a)
+{
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "a row has too many matches to be joined at a storage node");
+}
+
+/* The first spatial side gets the fanout that the hashed ones leave. At the
+ * gateway no page has to end. */
+static void
+limit_hits(struct ex_sides *all, uint64_t fanout)
+{
+	for (struct side *s = all->list; s < all->list + all->n; s++) {
+		if (!s->rects)
+			continue;
+		s->longest = s->def->positions
+				 ? UINT32_MAX
+				 : (uint32_t)(EX_SIDES_FANOUT_MAX / fanout);
+		fanout = EX_SIDES_FANOUT_MAX;
+	}
+}
+
 /* Sets what threads cannot share. */
 static void
 open_side(struct arena *a, struct side *s, const struct ex_program_side *d)
@@ -147,6 +230,7 @@ open_side(struct arena *a, struct side *s, const struct ex_program_side *d)
 	s->cond = d->cond ? ex_filter_new(a, d->cond) : NULL;
 	s->filter = d->filter ? ex_filter_new(a, d->filter) : NULL;
 	s->keys = NEW_N(a, struct val, d->n_keys);
+	s->hits = (struct ex_rect_hits){.arena = a};
 }
 
 struct err *
@@ -167,15 +251,14 @@ ex_sides_new(struct arena *a, const struct ex_program *p, uint32_t first,
 		for (uint32_t k = 0; k < d->n_columns; k++)
 			s->positions[k] =
 			    d->positions ? d->positions[k] : first++;
-		if (!hash_rows(a, s))
+		if (!read_rows(a, s))
 			return ERR(a, ERRCODE_PROTOCOL_VIOLATION,
 			    "malformed rows in a scan program");
 		fanout *= s->longest;
 		if (fanout > EX_SIDES_FANOUT_MAX)
-			return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "a row has too many matches to be joined at a "
-			    "storage node");
+			return too_many_matches(a);
 	}
+	limit_hits(all, fanout);
 	*out = all;
 	return NULL;
 }
@@ -200,6 +283,24 @@ ex_sides_share(
 
 /* ---- joining ---- */
 
+static inline uint32_t
+next_hit(struct side *s)
+{
+	return s->hits.n ? s->hits.items[--s->hits.n] : END;
+}
+
+static struct err *
+search(struct side *s, struct arena *a)
+{
+	struct ex_rects probe = ex_rects_of(*s->keys);
+
+	ex_rect_index_find(s->rects, &probe, &s->hits);
+	if (s->hits.n > s->longest)
+		return too_many_matches(a);
+	s->at = next_hit(s);
+	return NULL;
+}
+
 static inline struct err *
 look_up(struct side *s, const struct ex_ctx *ctx)
 {
@@ -213,6 +314,8 @@ look_up(struct side *s, const struct ex_ctx *ctx)
 		if (s->keys[i].null)
 			return NULL;
 	}
+	if (s->rects)
+		return search(s, ctx->arena);
 	key = s->map ? ex_keymap_find(s->map, ctx->arena, s->keys)
 		     : (uint64_t)s->keys->u.i - s->min;
 	if (key < s->n_chains && s->chains[key].length)
@@ -231,7 +334,7 @@ step(struct side *s, const struct ex_ctx *ctx, struct val *row, bool *found)
 
 		for (uint32_t i = 0; i < d->n_columns; i++)
 			row[s->positions[i]] = match[i];
-		s->at = s->next[s->at];
+		s->at = s->rects ? next_hit(s) : s->next[s->at];
 		*found = true;
 		if (s->cond)
 			TRY(ex_filter_test(s->cond, ctx, found));

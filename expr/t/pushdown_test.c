@@ -451,6 +451,52 @@ sides_and_plain_keys_keep_their_bytes(void)
 	CHECK(is_refused(p, ERRCODE_PROTOCOL_VIOLATION));
 }
 
+/* Returns the number of joined rows, or -1 if the node declines. */
+static int
+count_near(struct ex_sides *sides, double x)
+{
+	struct val row[] = {
+	    ex_point_val(calc_arena(), (struct ex_point){x, 1})};
+	struct ex_ctx ctx = {.arena = calc_arena(), .row = row, .n_row = 1};
+	bool found = true;
+	int n = -1;
+
+	for (ex_sides_begin(sides); found; n++)
+		if (ex_sides_next(sides, &ctx, row, &found))
+			return -1;
+	return n;
+}
+
+static void
+a_spatial_side_has_rectangles(void)
+{
+	struct expr *key = ex_column(calc_arena(), 0, EX_POINT, -1);
+	struct ex_rects r = {{{{0, 1}, {2, 1}}, {{1, 1}, {4, 2}}}, 1};
+	struct ex_program_side side = {
+	    .spatial = true, .keys = &key, .n_keys = 1, .n_rows = 1};
+	struct ex_program p = {
+	    .kind = EX_PROGRAM_ROWS, .sides = &side, .n_sides = 1};
+	struct buf rows = {.arena = calc_arena()};
+	struct ex_sides *sides;
+
+	ex_side_put_rects(&rows, &r);
+	side.rows = buf_view(&rows);
+	check_golden(p, "0203000000000001040106010"
+			"2d804000000000001212100000000000000000000000000"
+			"00f03f0000000000000040000000000000f03f");
+	for (r.n = 2; side.n_rows <= EX_SIDES_FANOUT_MAX; side.n_rows++)
+		ex_side_put_rects(&rows, &r);
+	side.rows = buf_view(&rows);
+	CHECK(!ex_sides_new(calc_arena(), &p, 1, &sides));
+	CHECK(count_near(sides, 5) == 0);
+	CHECK(count_near(sides, 3) == EX_SIDES_FANOUT_MAX);
+	CHECK(count_near(sides, 1) == -1);
+	side.rows.len--;
+	CHECK(ex_sides_new(calc_arena(), &p, 1, &sides) != NULL);
+	key->type = EX_INT4;
+	CHECK(is_refused(p, ERRCODE_PROTOCOL_VIOLATION));
+}
+
 static void
 packed_lists_keep_their_bytes(void)
 {
@@ -673,6 +719,7 @@ CU_MAIN("pushdown", {"everyday calls are simple", everyday_calls_are_simple},
     {"a prefetch keeps values and errors", a_prefetch_keeps_values_and_errors},
     {"sides and plain keys keep their bytes",
 	sides_and_plain_keys_keep_their_bytes},
+    {"a spatial side has rectangles", a_spatial_side_has_rectangles},
     {"packed lists keep their bytes", packed_lists_keep_their_bytes},
     {"vectors agree with evaluation", vectors_agree_with_evaluation},
     {"tuples are numbered by their key forms",

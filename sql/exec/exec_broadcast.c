@@ -7,13 +7,25 @@
 #include "expr/pushdown/sides.h"
 #include "sql/exec/broadcast.h"
 #include "sql/exec/build.h"
+#include "sql/exec/join.h"
 #include "sql/plan/push_choice.h"
+
+/* The parts of a spatial side may take this share of the statement's memory. */
+#define MEMORY_SHARE 8u
 
 /* The distinct values of one key, as the arguments of IN. */
 struct key_list {
 	struct ex_keymap *seen; /* NULL: they are too many */
 	struct val *vals;
 	uint32_t n, cap;
+};
+
+/* The rows of a spatial side that one pass sends. */
+struct part {
+	struct buf rows;
+	uint32_t n_rows;
+	struct sql_operands
+	    tests; /* the join's term for each, if it searches */
 };
 
 struct broadcast {
@@ -26,6 +38,10 @@ struct broadcast {
 	size_t bytes;           /* of the sides that have been read */
 	struct buf value;
 	struct ex_sides *local;
+	struct part *parts; /* none unless there may be several */
+	uint32_t n_parts, parts_cap, next_part;
+	struct sql_exec *run; /* of the current pass */
+	struct sql_node *scan;
 	bool joining; /* a row of the scan, here */
 	bool computed;
 	bool has_leftovers; /* in the base row, of a row that was joined here */
@@ -60,6 +76,72 @@ add_key_condition(
 		    x, ex_op(b->arena, EX_IN, EX_BOOL, args, l->n + 1))});
 }
 
+static void
+put_columns(struct broadcast *b, const struct ex_program_side *side,
+    const struct val *row, struct buf *rows)
+{
+	for (uint32_t k = 0; k < side->n_columns; k++)
+		ex_side_put(rows, &b->value, row[side->positions[k]]);
+}
+
+/* Moves the only row in `rows` to a part with room for it. */
+static struct part *
+add_to_part(struct broadcast *b, struct buf *rows)
+{
+	struct part *last = b->n_parts ? &b->parts[b->n_parts - 1] : NULL;
+	size_t memory = b->node.x->env->memory_max;
+
+	if (!last || last->rows.len + rows->len > EX_PROGRAM_SIDE_BYTES ||
+	    (b->spec.searches && last->n_rows == SQL_SEARCHING_PASS_ROWS)) {
+		b->parts = arena_more(b->arena, b->parts, b->n_parts,
+		    &b->parts_cap, sizeof *last);
+		last = &b->parts[b->n_parts++];
+		buf_init(&last->rows, b->arena);
+	}
+	if (rows->len > EX_PROGRAM_SIDE_BYTES ||
+	    b->n_parts > b->spec.passes_max ||
+	    arena_bytes(b->arena) >
+		(memory ? memory : SQL_MEMORY_DEFAULT) / MEMORY_SHARE)
+		b->state = ORDINARY;
+	else
+		buf_str(&last->rows, buf_view(rows));
+	last->n_rows++;
+	rows->len = 0;
+	return last;
+}
+
+/* A row that is near nothing is left out. */
+static struct err *
+add_spatial_row(
+    struct broadcast *b, uint32_t i, const struct ex_ctx *ctx, struct buf *rows)
+{
+	const struct sql_join_term *t = b->spec.sides[i].near;
+	struct ex_program_side *side = &b->spec.program.sides[i];
+	struct arena *a = b->arena;
+	struct val v, distance;
+	struct ex_rects rects;
+	struct part *part;
+
+	TRY(ex_eval(ctx, t->written[SQL_OUTER], &v));
+	TRY(ex_rects_around(ctx, &t->near, v, &rects));
+	if (!rects.n)
+		return NULL;
+	ex_side_put_rects(rows, &rects);
+	put_columns(b, side, ctx->row, rows);
+	side->n_rows++;
+	if (b->spec.passes_max == 1)
+		return NULL;
+	part = add_to_part(b, rows);
+	if (!b->spec.searches)
+		return NULL;
+	if (t->near.distance)
+		TRY(ex_eval(ctx, t->near.distance, &distance));
+	sql_operands_add(a, &part->tests,
+	    sql_near_term_for(a, t, ex_const(a, val_copy(a, v)),
+		t->near.distance ? ex_const(a, distance) : NULL));
+	return NULL;
+}
+
 /* A row whose key can equal nothing is left out. */
 static struct err *
 add_row(struct broadcast *b, uint32_t i, const struct val *row,
@@ -72,6 +154,15 @@ add_row(struct broadcast *b, uint32_t i, const struct val *row,
 	struct val keys[CL_KEY_COLUMNS_MAX];
 
 	arena_reset(ctx.arena);
+	if (side->spatial) {
+		struct err *e = add_spatial_row(b, i, &ctx, rows);
+
+		/* The join condition may never evaluate the failing part. */
+		if (e && !sql_is_data_error(e))
+			return e;
+		b->state = e ? ORDINARY : b->state;
+		return sql_tick(b->node.x);
+	}
 	TRY(sql_eval_all(&ctx, own->keys, side->n_keys, keys));
 	for (uint32_t k = 0; k < side->n_keys; k++)
 		if (!sql_value_as(side->keys[k]->type, &keys[k]))
@@ -80,8 +171,7 @@ add_row(struct broadcast *b, uint32_t i, const struct val *row,
 		ex_side_put(rows, &b->value, keys[k]);
 		note_key(b->arena, &lists[k], own->list_max[k], keys[k]);
 	}
-	for (uint32_t k = 0; k < side->n_columns; k++)
-		ex_side_put(rows, &b->value, row[side->positions[k]]);
+	put_columns(b, side, row, rows);
 	side->n_rows++;
 	return sql_tick(b->node.x);
 }
@@ -131,7 +221,8 @@ read_side(struct broadcast *b, uint32_t i)
 		TRY(sql_pull(b->inputs[i], &row));
 		if (row)
 			TRY(add_row(b, i, row, lists, &rows));
-	} while (row && b->bytes + rows.len <= EX_PROGRAM_SIDE_BYTES);
+	} while (row && b->state == AT_NODES &&
+		 b->bytes + rows.len <= EX_PROGRAM_SIDE_BYTES);
 	side->rows = buf_view(&rows);
 	b->bytes += rows.len;
 	if (row)
@@ -161,8 +252,75 @@ open_scan(struct broadcast *b)
 {
 	struct sql_plan_node *plan;
 
-	TRY(sql_plan_receiver(&b->spec, &b->conjs, &plan));
-	return sql_build(b->node.x, plan, &b->node.left);
+	TRY(sql_plan_receiver(&b->spec, b->node.x, &b->conjs, &plan));
+	TRY(sql_build(b->node.x, plan, &b->node.left));
+	b->scan = b->node.left;
+	return NULL;
+}
+
+static struct err *
+end_pass(struct broadcast *b, struct err *e)
+{
+	struct sql_exec *run = b->run;
+
+	b->run = NULL;
+	return sql_nested_end(run, b->scan, &b->node.left, e);
+}
+
+static void
+broadcast_close(struct sql_node *n)
+{
+	end_pass(CONTAINER(n, struct broadcast, node), NULL);
+}
+
+/* Each pass has a run of its own, which frees its memory. The tests of its rows
+ * only select the candidates, since the program tests each pair. */
+static struct err *
+open_pass(struct broadcast *b)
+{
+	struct ex_program_side *side = b->spec.program.sides;
+	struct part *part = &b->parts[b->next_part++];
+	struct sql_conjs conjs = {0};
+	struct sql_plan_node *plan;
+
+	side->rows = buf_view(&part->rows);
+	side->n_rows = part->n_rows;
+	b->scan = NULL;
+	b->run = sql_nested_open(b->node.x, NULL, NULL);
+	TRY(ex_sides_new(b->run->arena, &b->spec.program, 0, &b->local));
+	for (uint32_t i = 0; i < b->conjs.n; i++)
+		sql_conjs_add(b->run, &conjs, b->conjs.items[i]);
+	if (b->spec.searches) {
+		struct expr *hint = ex_op(b->run->arena, EX_OR, EX_BOOL,
+		    part->tests.items, part->tests.n);
+
+		hint->position = SQL_HINT_POSITION;
+		sql_conjs_add(b->run, &conjs,
+		    (struct sql_conj){.e = hint, .rels = b->spec.table->rels});
+	}
+	TRY(sql_plan_receiver(&b->spec, b->run, &conjs, &plan));
+	return sql_build(b->run, plan, &b->scan);
+}
+
+/* Returns the rows of all passes. */
+static struct err *
+pull_scan(struct broadcast *b, struct val **row)
+{
+	struct err *e = NULL;
+
+	*row = NULL;
+	if (!b->n_parts)
+		return sql_pull(b->scan, row);
+	while (!e && (b->run || b->next_part < b->n_parts)) {
+		e = b->run ? NULL : open_pass(b);
+		if (!e)
+			e = sql_pull(b->scan, row);
+		if (!e && *row)
+			return NULL;
+		e = end_pass(b, e);
+		sql_clear_row(&b->spec.planning);
+	}
+	return e;
 }
 
 static struct err *
@@ -179,7 +337,10 @@ start(struct broadcast *b)
 		TRY(read_side(b, side));
 	}
 	sql_clear_row(&b->spec.planning);
-	if (b->state == EMPTY)
+	if (b->state == AT_NODES && b->n_parts && b->node.x->plan->explain)
+		sql_node_prop(&b->node, "Passes",
+		    arena_printf(b->node.x->arena, "%u", b->n_parts));
+	if (b->state == EMPTY || (b->state == AT_NODES && b->n_parts))
 		return NULL;
 	if (b->state == AT_NODES &&
 	    !ex_sides_new(b->arena, &b->spec.program, 0, &b->local))
@@ -213,8 +374,8 @@ next_joined(struct broadcast *b, struct val **row)
 		}
 		if (b->joining)
 			break;
-		TRY(sql_pull(n->left, row));
-		b->computed = *row && sql_scan_row(n->left)->computed;
+		TRY(pull_scan(b, row));
+		b->computed = *row && sql_scan_row(b->scan)->computed;
 		if (!*row || (b->computed && p->kind == EX_PROGRAM_GROUP))
 			return NULL;
 		if (b->computed)
@@ -286,11 +447,12 @@ explain_side(struct broadcast *b, uint32_t i)
 
 	n->left = b->inputs[i];
 	buf_init(&keys, a);
-	for (uint32_t k = 0; k < side->n_keys; k++)
+	for (uint32_t k = 0; !side->spatial && k < side->n_keys; k++)
 		buf_printf(&keys, "%s(%s = %s)", k ? " AND " : "",
 		    sql_expr_text(a, q, side->keys[k], false),
 		    sql_expr_text(a, q, b->spec.sides[i].keys[k], false));
-	sql_node_prop(n, "Hash Cond", buf_cstr(&keys));
+	if (!side->spatial)
+		sql_node_prop(n, "Hash Cond", buf_cstr(&keys));
 	if (side->cond)
 		sql_node_prop(
 		    n, "Join Filter", sql_expr_text(a, q, side->cond, false));
@@ -310,6 +472,7 @@ sql_build_broadcast(
 	struct sql_node *last = *out = &b->node;
 
 	b->node.role = SQL_PROGRAM_JOIN;
+	b->node.close = broadcast_close;
 	b->spec = *spec;
 	b->arena = arena_new(x->work, "broadcast join");
 	buf_init(&b->value, b->arena);
@@ -330,5 +493,8 @@ sql_build_broadcast(
 	if (spec->indexed_key)
 		sql_split_and(x, spec->planning.q,
 		    sql_sample_condition(x, spec->indexed_key), &b->conjs);
+	if (spec->searches)
+		sql_split_and(x, spec->planning.q,
+		    sql_sample_term(x, spec->sides->near), &b->conjs);
 	return open_scan(b);
 }

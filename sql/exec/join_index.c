@@ -6,6 +6,9 @@
  * them has the highest upper bound below each node, so that a probe skips the
  * entries that end before its interval.
  *
+ * An arm with a spatial term has an index of rectangles instead, and its hashes
+ * only filter the hits.
+ *
  * A term may fail on a row for which the join condition would not evaluate it.
  * Such a row is a candidate for every row of the other side. So are the rows
  * for which an index of many arms has no room, since not every join can spill.
@@ -37,6 +40,7 @@ struct signature {
 	struct interval span;
 	uint64_t *hashes;
 	uint32_t n, cap;
+	struct ex_rects rects;
 };
 
 struct arm_index {
@@ -47,6 +51,7 @@ struct arm_index {
 	const struct val **highest;
 	uint32_t leaves;
 	struct signature probe;
+	struct ex_rect_index *rects; /* numbers the entries; or NULL */
 };
 
 struct sql_join_index {
@@ -63,6 +68,7 @@ struct sql_join_index {
 	uint64_t number;
 	struct sql_join_row *all; /* the next row, if all are candidates */
 	uint32_t next_failed, arm, hash, at, end;
+	struct ex_rect_hits hits;
 };
 
 static const struct interval unbounded = {{.null = true}, {.null = true}};
@@ -166,7 +172,12 @@ sign(struct sql_join_index *ix, const struct ex_ctx *ctx, uint32_t at,
 			hash = sql_hash_int(hash ^ key.hash);
 		} else if (t->kind == SQL_TERM_SPANS) {
 			possible = hull_of(v, t->role[side], &s->span);
-		} else if (t->kind == SQL_TERM_ELEMENTS && !has_elements) {
+		} else if (t->kind == SQL_TERM_NEAR && side == t->widened) {
+			TRY(ex_rects_around(ctx, &t->near, v, &s->rects));
+		} else if (t->kind == SQL_TERM_NEAR) {
+			s->rects = ex_rects_of(v);
+		} else if (t->kind == SQL_TERM_ELEMENTS && !has_elements &&
+			   !ix->arms[at].rects) {
 			has_elements = true;
 			TRY(add_elements(ix, s, v, t->role[side]));
 		} else if (t->kind == SQL_TERM_BELOW) {
@@ -213,7 +224,7 @@ tests_only_bounds(const struct sql_join_spec *s)
 		below += arm->terms[i].kind == SQL_TERM_BELOW;
 		above += arm->terms[i].kind == SQL_TERM_ABOVE;
 	}
-	return below <= 1 && above <= 1 &&
+	return !sql_near_term(arm) && below <= 1 && above <= 1 &&
 	       below + above == (s->cond->node == EX_AND ? s->cond->n_args : 1);
 }
 
@@ -229,6 +240,10 @@ sql_join_index_new(struct arena *a, const struct sql_node *node,
 	ix->spec = spec;
 	ix->only_bounds = tests_only_bounds(spec);
 	ix->arms = NEW_N(a, struct arm_index, spec->arms.n);
+	for (uint32_t i = 0; i < spec->arms.n; i++)
+		if (sql_near_term(&spec->arms.items[i]))
+			ix->arms[i].rects = ex_rect_index_new(a);
+	ix->hits.arena = a;
 	buf_init(&ix->key, a);
 	return ix;
 }
@@ -239,7 +254,9 @@ add_entries(struct arena *a, struct arm_index *arm, struct sql_join_row *row)
 	const struct signature *s = &arm->probe;
 	const struct interval *span = &unbounded;
 
-	if (s->n && !(s->span.low.null && s->span.high.null)) {
+	if (s->n && arm->rects) {
+		ex_rect_index_add(arm->rects, &s->rects);
+	} else if (s->n && !(s->span.low.null && s->span.high.null)) {
 		struct interval copy = {
 		    val_copy(a, s->span.low), val_copy(a, s->span.high)};
 
@@ -319,6 +336,10 @@ sort_arms(void *arg)
 	for (uint32_t i = 0; i < ix->spec->arms.n; i++) {
 		struct arm_index *arm = &ix->arms[i];
 
+		if (arm->rects) {
+			ex_rect_index_finish(arm->rects);
+			continue;
+		}
 		if (arm->n > 1)
 			guard_sort(arm->entries, arm->n, sizeof *arm->entries,
 			    by_hash_and_low);
@@ -393,6 +414,40 @@ starts_before_end(const struct interval *x, const struct interval *y)
 	return x->low.null || y->high.null || compare(&x->low, &y->high) < 0;
 }
 
+/* Returns the next entry of the current arm, or NULL. */
+static const struct entry *
+next_by_interval(struct sql_join_index *ix, const struct arm_index *arm)
+{
+	while ((ix->at = skip_ended(arm, ix->at, ix->end)) >= ix->end) {
+		uint64_t hash;
+
+		if (ix->hash == arm->probe.n)
+			return NULL;
+		hash = arm->probe.hashes[ix->hash++];
+		ix->at = count_before(arm, hash, NULL);
+		ix->end = count_before(arm, hash, &arm->probe.span.high);
+	}
+	return &arm->entries[ix->at++];
+}
+
+static const struct entry *
+next_by_rectangle(struct sql_join_index *ix, const struct arm_index *arm)
+{
+	if (ix->hash < arm->probe.n) {
+		ex_rect_index_find(arm->rects, &arm->probe.rects, &ix->hits);
+		ix->hash++;
+		ix->at = 0;
+		ix->end = ix->hits.n;
+	}
+	while (ix->at < ix->end) {
+		const struct entry *e = &arm->entries[ix->hits.items[ix->at++]];
+
+		if (e->hash == *arm->probe.hashes)
+			return e;
+	}
+	return NULL;
+}
+
 struct sql_join_row *
 sql_join_index_next(struct sql_join_index *ix, bool *passes)
 {
@@ -405,30 +460,19 @@ sql_join_index_next(struct sql_join_index *ix, bool *passes)
 	}
 	while (ix->arm < ix->spec->arms.n) {
 		const struct arm_index *arm = &ix->arms[ix->arm];
+		const struct entry *e = arm->rects ? next_by_rectangle(ix, arm)
+						   : next_by_interval(ix, arm);
 
-		ix->at = skip_ended(arm, ix->at, ix->end);
-		if (ix->at < ix->end) {
-			const struct entry *e = &arm->entries[ix->at++];
-
-			row = e->row;
-			if (row->last_probe == ix->number)
-				continue;
-			row->last_probe = ix->number;
+		if (!e) {
+			ix->arm++;
+			ix->hash = ix->at = ix->end = 0;
+		} else if (e->row->last_probe != ix->number) {
+			e->row->last_probe = ix->number;
 			*passes =
 			    ix->only_bounds &&
 			    starts_before_end(e->span, &arm->probe.span) &&
 			    starts_before_end(&arm->probe.span, e->span);
-			return row;
-		}
-		if (ix->hash < arm->probe.n) {
-			uint64_t hash = arm->probe.hashes[ix->hash++];
-
-			ix->at = count_before(arm, hash, NULL);
-			ix->end =
-			    count_before(arm, hash, &arm->probe.span.high);
-		} else {
-			ix->arm++;
-			ix->hash = 0;
+			return e->row;
 		}
 	}
 	return ix->next_failed < ix->n_failed ? ix->failed[ix->next_failed++]

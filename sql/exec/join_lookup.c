@@ -28,7 +28,8 @@ is_similarity(const struct expr *e)
 
 struct sql_sought_arm {
 	struct sql_join_table *lists; /* by term */
-	struct sql_join_table tuples; /* with a value for each term */
+	/* With a value for each term, and then the distance of NEAR. */
+	struct sql_join_table tuples;
 	struct val *row;
 	uint32_t tuples_max;
 	bool reached;
@@ -124,10 +125,12 @@ sql_sought_init(struct sql_sought *s, struct sql_exec *x, struct arena *a,
 		struct sql_sought_arm *to = &s->arms[i];
 
 		to->lists = NEW_N(a, struct sql_join_table, arm->n_terms);
-		to->row = NEW_N(a, struct val, arm->n_terms);
+		to->row = NEW_N(a, struct val, arm->n_terms + 1);
+		to->row[arm->n_terms] = val_null(EX_FLOAT8);
 		to->tuples_max = SQL_LOOKUP_BATCH;
 		if (has_tuples(arm))
-			sql_join_table_init(&to->tuples, a, arm->n_terms);
+			sql_join_table_init(&to->tuples, a,
+			    arm->n_terms + (sql_near_term(arm) != NULL));
 		for (uint32_t k = 0; k < arm->n_terms; k++) {
 			const struct sql_join_term *t = &arm->terms[k];
 
@@ -203,6 +206,12 @@ add_to_arm(struct sql_sought *s, const struct ex_ctx *ctx, uint32_t at)
 		TRY(ex_eval(
 		    ctx, arm->terms[i].written[SQL_OUTER], &to->row[i]));
 		possible = !to->row[i].null;
+		if (possible && arm->terms[i].kind == SQL_TERM_NEAR &&
+		    arm->terms[i].near.distance) {
+			TRY(ex_eval(ctx, arm->terms[i].near.distance,
+			    &to->row[arm->n_terms]));
+			possible = !to->row[arm->n_terms].null;
+		}
 		restricts = true;
 	}
 	if (!possible)
@@ -295,11 +304,19 @@ conjunction(struct sql_exec *run, const struct sql_join_arm *arm,
 
 		if (!t->sought)
 			continue;
-		e = tuple ? sql_term_for(a, t, ex_const(a, tuple[i]))
-			  : list_condition(
-				a, t->written[SQL_INNER], &of->lists[i]);
-		/* Folding turns an array into a list, and sorts a list. */
-		all.items[all.n++] = e->n_args > 2 || is_similarity(e)
+		if (!tuple)
+			e = list_condition(
+			    a, t->written[SQL_INNER], &of->lists[i]);
+		else if (t->kind == SQL_TERM_NEAR)
+			e = sql_near_term_for(a, t, ex_const(a, tuple[i]),
+			    t->near.distance ? ex_const(a, tuple[arm->n_terms])
+					     : NULL);
+		else
+			e = sql_term_for(a, t, ex_const(a, tuple[i]));
+		/* Folding turns an array into a list, sorts a list, and lets a
+		 * spatial test keep its prepared argument. */
+		all.items[all.n++] = e->n_args > 2 || is_similarity(e) ||
+					     t->kind == SQL_TERM_NEAR
 					 ? sql_fold_condition(run, e)
 					 : e;
 	}

@@ -152,6 +152,7 @@ selectivity(
 {
 	uint64_t rels = sql_rels_of(g->p->q, e);
 	const struct sql_rel *table = sql_only_table(g->p->q, rels);
+	struct ex_nearness near;
 	double all = 1;
 
 	if (table)
@@ -176,6 +177,7 @@ selectivity(
 		return fmin(
 		    SEL_OTHER, ARRAY_ELEMENTS / distinct_values(g, e->args[0]));
 	if (has_operator(e, "&& @> <@ ? ?| ?& @@ ~=") ||
+	    ex_nearness_of(e, &near) ||
 	    (has_operator(e, "<< <<= >> >>=") && e->args[0]->type == EX_INET) ||
 	    (e->node == EX_CALL && ex_trgm_is_test(e->u.func)))
 		return band_selectivity(g, rels);

@@ -120,19 +120,37 @@ has_effects(const struct expr *e, void *arg)
 }
 
 static bool
-find_sides(const struct sql_query *q, struct expr *e, uint64_t inner,
+find_sides(const struct sql_query *q, const struct expr *e, uint64_t inner,
     struct sql_join_term *t)
 {
 	uint64_t rels[2] = {
 	    sql_rels_of(q, e->args[0]), sql_rels_of(q, e->args[1])};
 	uint32_t at = (rels[0] & inner) != 0;
 
-	*t = (struct sql_join_term){.cond = e,
-	    .outer_arg = at,
-	    .written = {e->args[at], e->args[!at]},
-	    .compared = {e->args[at], e->args[!at]}};
+	t->outer_arg = at;
+	t->written[SQL_OUTER] = t->compared[SQL_OUTER] = e->args[at];
+	t->written[SQL_INNER] = t->compared[SQL_INNER] = e->args[!at];
 	return rels[0] && rels[1] && !(rels[at] & inner) &&
 	       !(rels[!at] & ~inner);
+}
+
+/* Options that follow the distance may read neither side. */
+static bool
+read_nearness(
+    const struct sql_query *q, uint64_t inner, struct sql_join_term *t)
+{
+	const struct expr *call = t->near.call;
+	uint64_t rels = t->near.distance ? sql_rels_of(q, t->near.distance) : 0;
+
+	for (uint32_t i = 2; i < call->n_args; i++)
+		if (call->args[i] != t->near.distance &&
+		    sql_rels_of(q, call->args[i]))
+			return false;
+	t->kind = SQL_TERM_NEAR;
+	t->widened = rels & inner ? SQL_INNER : SQL_OUTER;
+	return !((rels & inner) && (rels & ~inner)) &&
+	       find_sides(q, call, inner, t) &&
+	       !sql_expr_any(t->cond, has_effects, NULL);
 }
 
 bool
@@ -141,6 +159,9 @@ sql_join_term(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 {
 	const char *op = e->node == EX_CALL ? sql_op_name(e->u.func) : NULL;
 
+	*out = (struct sql_join_term){.cond = e};
+	if (ex_nearness_of(e, &out->near))
+		return read_nearness(q, inner, out);
 	if ((e->node != EX_ANY_OF && (!op || !e->u.func->strict)) ||
 	    !find_sides(q, e, inner, out) || sql_expr_any(e, has_effects, NULL))
 		return false;
@@ -180,14 +201,57 @@ sql_distinct_side(struct sql_exec *x, const struct sql_query *q, struct expr *e,
 		   : NULL;
 }
 
+static struct expr *
+with_arg(struct arena *a, const struct expr *call, uint32_t i, struct expr *arg)
+{
+	struct expr *e = arena_dup(a, call, sizeof *e);
+
+	e->args = arena_dup(a, e->args, e->n_args * sizeof *e->args);
+	e->args[i] = arg;
+	return e;
+}
+
+struct expr *
+sql_near_term_for(struct arena *a, const struct sql_join_term *t,
+    struct expr *value, struct expr *distance)
+{
+	struct expr *call = with_arg(a, t->near.call, t->outer_arg, value);
+	uint32_t at = t->cond->args[0] != t->near.call;
+
+	if (t->cond != t->near.call) {
+		call = with_arg(a, t->cond, at, call);
+		call->args[!at] = distance;
+	} else if (distance) {
+		call->args[2] = distance;
+	}
+	return call;
+}
+
+struct expr *
+sql_sample_term(struct sql_exec *x, const struct sql_join_term *t)
+{
+	struct expr *value = sql_sample(x, t->written[SQL_OUTER]->type, 0);
+
+	if (t->kind != SQL_TERM_NEAR)
+		return sql_term_for(x->arena, t, value);
+	return sql_near_term_for(x->arena, t, value,
+	    t->near.distance ? sql_sample(x, EX_FLOAT8, 0) : NULL);
+}
+
 struct expr *
 sql_term_for(struct arena *a, const struct sql_join_term *t, struct expr *value)
 {
-	struct expr *e = arena_dup(a, t->cond, sizeof *e);
+	ASSERT(t->kind != SQL_TERM_NEAR);
+	return with_arg(a, t->cond, t->outer_arg, value);
+}
 
-	e->args = arena_dup(a, e->args, e->n_args * sizeof *e->args);
-	e->args[t->outer_arg] = value;
-	return e;
+const struct sql_join_term *
+sql_near_term(const struct sql_join_arm *arm)
+{
+	for (uint32_t i = 0; i < arm->n_terms; i++)
+		if (arm->terms[i].kind == SQL_TERM_NEAR)
+			return &arm->terms[i];
+	return NULL;
 }
 
 /* ---- indexes ---- */
@@ -279,6 +343,7 @@ read_class_term(
 
 	if (e->node != EX_CALL || !rel || rel->kind != SQL_REL_TABLE)
 		return false;
+	*t = (struct sql_join_term){.cond = e};
 	op = sql_op_name(e->u.func);
 	if ((!ex_trgm_is_test(e->u.func) &&
 		!(op && sql_is_one_of(op, "~~ ~~* ~ ~* @"))) ||
@@ -304,8 +369,12 @@ add_conjunct(const struct reading *r, struct sql_join_arm *arm, struct expr *e)
 
 	if (sql_join_term(r->x, r->q, e, r->inner, &t) ||
 	    read_class_term(r, e, &t)) {
-		t.sought = sql_may_test_early(r->q, t.written[SQL_INNER]) ||
-			   sql_is_indexed(r->x, r->path, t.written[SQL_INNER]);
+		if (t.kind == SQL_TERM_NEAR && sql_near_term(arm))
+			return false;
+		t.sought =
+		    t.widened == SQL_OUTER &&
+		    (sql_may_test_early(r->q, t.written[SQL_INNER]) ||
+			sql_is_indexed(r->x, r->path, t.written[SQL_INNER]));
 		add_term(r->x->arena, arm, t);
 		return true;
 	}
@@ -483,7 +552,7 @@ sql_join_arms(struct sql_exec *x, const struct sql_query *q,
 
 	for (uint32_t i = 0; i < on->n; i++) {
 		struct expr *e = on->items[i].e;
-		struct sql_join_term t;
+		struct sql_join_term t = {.cond = e};
 
 		if (sql_is_hashable(e) && find_sides(q, e, r.inner, &t)) {
 			t.listed = true;
@@ -524,14 +593,13 @@ sql_arms_sample(struct sql_exec *x, const struct sql_join_arms *arms)
 
 		for (uint32_t k = 0; k < arm->n_terms; k++) {
 			const struct sql_join_term *t = &arm->terms[k];
-			uint32_t type = t->written[SQL_OUTER]->type;
 
 			if (!t->sought)
 				continue;
 			all = sql_both(a, all,
 			    t->listed
 				? sql_sample_condition(x, t->written[SQL_INNER])
-				: sql_term_for(a, t, sql_sample(x, type, 0)));
+				: sql_sample_term(x, t));
 		}
 		if (all)
 			sql_operands_add(a, &any, all);

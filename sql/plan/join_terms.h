@@ -7,6 +7,7 @@
 #ifndef SQL_PLAN_JOIN_TERMS_H
 #define SQL_PLAN_JOIN_TERMS_H
 
+#include "expr/inverted/nearness.h"
 #include "sql/plan/condition.h"
 
 /* The partners of a batch of SQL_TERM_SEARCH are tested with all its rows. */
@@ -20,6 +21,7 @@ enum sql_term_kind {
 	SQL_TERM_ABOVE,    /* inner >= outer */
 	SQL_TERM_SPANS,    /* ranges, or a range and a value, intersect */
 	SQL_TERM_ELEMENTS, /* arrays, or an array and a value, intersect */
+	SQL_TERM_NEAR,     /* the rectangles of spatial values intersect */
 	SQL_TERM_SEARCH    /* only an inverted index can evaluate it */
 };
 
@@ -36,10 +38,14 @@ enum sql_term_role {
 struct sql_join_term {
 	enum sql_term_kind kind;
 	struct expr *cond;
-	uint32_t outer_arg;       /* in cond->args */
-	struct expr *written[2];  /* the arguments of `cond` */
+	uint32_t outer_arg;       /* in cond->args, or in near.call->args */
+	struct expr *written[2];  /* those two arguments */
 	struct expr *compared[2]; /* converted to a common type */
 	enum sql_term_role role[2];
+	/* Of NEAR. The widened side is the one that the distance reads, or else
+	 * the outer one. */
+	struct ex_nearness near;
+	enum sql_join_side widened;
 	bool listed; /* a lookup can express it as `inner IN (values)` */
 	bool sought; /* a lookup passes it to the inner side */
 };
@@ -59,6 +65,9 @@ struct sql_join_arm {
 	struct sql_conjs own[2]; /* conditions on one side, which cannot fail */
 	enum sql_lookup_form form;
 };
+
+/* Returns the arm's only term of the kind NEAR, or NULL. */
+const struct sql_join_term *sql_near_term(const struct sql_join_arm *arm);
 
 struct sql_join_arms {
 	struct sql_join_arm *items;
@@ -82,6 +91,11 @@ bool sql_join_term(struct sql_exec *x, const struct sql_query *q,
 /* Returns the term as a condition on the inner side, for one outer value. */
 struct expr *sql_term_for(
     struct arena *a, const struct sql_join_term *t, struct expr *value);
+/* The same for a term of NEAR whose distance reads the outer side. */
+struct expr *sql_near_term_for(struct arena *a, const struct sql_join_term *t,
+    struct expr *value, struct expr *distance);
+/* The same with unknown values, for an estimate. */
+struct expr *sql_sample_term(struct sql_exec *x, const struct sql_join_term *t);
 /* Whether the gateway would have to test some term on all pairs of rows. */
 bool sql_arms_need_index(const struct sql_join_arms *arms);
 /* Returns a condition like that of a lookup, with unknown values; NULL if it

@@ -4,9 +4,12 @@
  * the largest table to the root contributes its other input as a side. */
 #include <math.h>
 
+#include "expr/inverted/classes.h"
 #include "expr/pushdown/filter.h"
 #include "expr/pushdown/keymap.h"
 #include "sql/plan/append.h"
+#include "sql/plan/fallible.h"
+#include "sql/plan/join_terms.h"
 #include "sql/plan/methods.h"
 #include "sql/plan/partition_cost.h"
 #include "sql/plan/push_choice.h"
@@ -25,6 +28,8 @@
 #define LIST_VALUES_MAX 10000.0
 #define BYTES_NUMBER    4.0
 #define BYTES_STRING    16.0
+#define BYTES_RECT      33.0
+#define PASSES_MAX      16.0 /* that each read the whole table */
 
 struct plan {
 	struct sql_broadcast spec;
@@ -63,6 +68,32 @@ side_kind(const struct sql_path *j, bool table_is_inner, enum ex_side_kind *out)
 	return !table_is_inner || j->join == SQL_FROM_INNER;
 }
 
+/* The nodes compute the table's value for each of its rows, so that may not
+ * fail. The gateway computes the rectangles of the side. */
+static bool
+find_spatial_key(struct plan *b, const struct sql_path *j, uint32_t at)
+{
+	struct ex_program_side *side = &b->spec.program.sides[at];
+	struct sql_broadcast_side *own = &b->spec.sides[at];
+	struct sql_join_term t;
+
+	for (uint32_t i = 0; i < j->on.n; i++) {
+		if (!sql_join_term(b->x, b->q, j->on.items[i].e,
+			j->rels & ~own->path->rels, &t) ||
+		    t.kind != SQL_TERM_NEAR || t.widened != SQL_OUTER ||
+		    !sql_may_test_early(b->q, t.written[SQL_INNER]))
+			continue;
+		own->near = arena_dup(b->x->arena, &t, sizeof t);
+		own->keys[0] = t.written[SQL_OUTER];
+		side->keys[0] = t.written[SQL_INNER];
+		side->n_keys = 1;
+		side->spatial = true;
+		side->cond = sql_conjs_expr(b->x, &j->on);
+		return cl_has_level(b->x->env->catalog, CL_FEATURE_POSTGIS);
+	}
+	return false;
+}
+
 static bool
 add_side(struct plan *b, const struct sql_path *j, bool table_is_inner)
 {
@@ -88,7 +119,8 @@ add_side(struct plan *b, const struct sql_path *j, bool table_is_inner)
 	}
 	side->cond = sql_conjs_expr(b->x, &rest);
 	side->filter = sql_conjs_expr(b->x, &j->filter);
-	return side->n_keys && side_kind(j, table_is_inner, &side->kind);
+	return (j->by_terms ? find_spatial_key(b, j, at) : side->n_keys) &&
+	       side_kind(j, table_is_inner, &side->kind);
 }
 
 static bool
@@ -98,8 +130,7 @@ list_sides(struct plan *b, const struct sql_path *j)
 
 	if (j == b->spec.table)
 		return true;
-	if ((j->kind != SQL_PATH_HASH && j->kind != SQL_PATH_LOOKUP) ||
-	    j->by_terms)
+	if (j->kind != SQL_PATH_HASH && j->kind != SQL_PATH_LOOKUP)
 		return false;
 	is_inner = j->inner->rels & b->spec.table->rels;
 	return list_sides(b, is_inner ? j->inner : j->outer) &&
@@ -131,6 +162,17 @@ bytes_of(uint32_t type)
 	return ex_is_int_ordered(type) ? BYTES_NUMBER : BYTES_STRING;
 }
 
+/* Shapes differ too much in size for a guess. */
+static double
+bytes_of_column(const struct plan *b, const struct expr *column)
+{
+	const struct sql_rel *r =
+	    sql_only_table(b->q, sql_rels_of(b->q, column));
+
+	return r && ex_is_spatial(column->type) ? sql_row_width(b->x, r)
+						: bytes_of(column->type);
+}
+
 /* Gives the sides the columns that the program reads, and returns their size.
  */
 static double
@@ -152,14 +194,17 @@ set_columns(struct plan *b)
 		side->types = NEW_N(a, uint32_t, width + 1);
 		side->positions = NEW_N(a, uint32_t, width + 1);
 		for (uint32_t k = 0; k < side->n_keys; k++)
-			bytes += path->rows * bytes_of(side->keys[k]->type);
+			bytes +=
+			    path->rows *
+			    (side->spatial ? BYTES_RECT
+					   : bytes_of(side->keys[k]->type));
 		for (uint32_t k = 0; k < width; k++) {
 			if (!read[k] ||
 			    !(sql_rels_of(b->q, read[k]) & path->rels))
 				continue;
 			side->types[side->n_columns] = read[k]->type;
 			side->positions[side->n_columns++] = k;
-			bytes += path->rows * bytes_of(read[k]->type);
+			bytes += path->rows * bytes_of_column(b, read[k]);
 		}
 	}
 	return bytes;
@@ -183,7 +228,8 @@ plan_key_list(struct plan *b, uint32_t i, uint32_t k, double *reading)
 	double distinct, values;
 
 	if ((side->kind != EX_SIDE_INNER && side->kind != EX_SIDE_SEMI) ||
-	    column->node != EX_COLUMN || sql_rels_of(b->q, key) != t->rels ||
+	    side->spatial || column->node != EX_COLUMN ||
+	    sql_rels_of(b->q, key) != t->rels ||
 	    !(ex_is_int_ordered(key->type) || ex_is_bytewise(key->type)))
 		return 1;
 	distinct = sql_distinct_values(b->x, t->rel, key);
@@ -206,8 +252,31 @@ plan_key_list(struct plan *b, uint32_t i, uint32_t k, double *reading)
 	return fmin(1, values / distinct);
 }
 
+/* Returns the passes that the sides are expected to need. */
+static double
+plan_passes(struct plan *b, double bytes)
+{
+	const struct ex_program *p = &b->spec.program;
+	const struct sql_path *j = b->joins[0];
+	double passes = ceil(bytes / EX_PROGRAM_SIDE_BYTES);
+
+	b->spec.passes_max = 1;
+	if (p->n_sides > 1 || !p->sides->spatial ||
+	    p->sides->kind != EX_SIDE_INNER)
+		return passes;
+	b->spec.searches = j->kind == SQL_PATH_LOOKUP && !j->scans &&
+			   j->inner == b->spec.table;
+	if (b->spec.searches)
+		passes = fmax(
+		    passes, ceil(j->outer->rows / SQL_SEARCHING_PASS_ROWS));
+	/* With a side far above its estimate, the ordinary join is better. */
+	b->spec.passes_max = (uint32_t)fmin(
+	    2 * passes + 1, b->spec.searches ? UINT16_MAX : PASSES_MAX);
+	return passes;
+}
+
 static void
-price(struct plan *b)
+price(struct plan *b, double passes)
 {
 	const struct ex_program *p = &b->spec.program;
 	const struct sql_path *t = b->spec.table;
@@ -217,6 +286,17 @@ price(struct plan *b)
 	for (uint32_t i = 0; i < p->n_sides; i++)
 		for (uint32_t k = 0; k < p->sides[i].n_keys; k++)
 			rows *= plan_key_list(b, i, k, &reading);
+	if (b->spec.searches) {
+		const struct sql_path *j = b->joins[0];
+
+		/* It reads what the lookups would, and sends none of it. */
+		rows = fmin(rows, j->partners * j->outer->rows);
+		reading = fmax(
+		    0, j->cost - j->outer->cost - rows * SQL_COST_ROW_SENT);
+	} else if (passes > 1) {
+		reading *= passes;
+		rows *= passes;
+	}
 	hashings = 2 +
 		   sql_nodes_of(b->x, t->rel) *
 		       sql_tables_read(b->x, t->rel, &t->filter) +
@@ -273,6 +353,7 @@ sql_offer_broadcast(struct sql_push_choice *c)
 	struct sql_exec *x = c->planning.x;
 	struct ex_program *p;
 	struct plan *b;
+	double passes;
 
 	if (x->env->disabled & SQL_METHOD_HASHJOIN || !may_receive(x, table))
 		return;
@@ -292,14 +373,16 @@ sql_offer_broadcast(struct sql_push_choice *c)
 		return;
 	for (uint32_t i = 0; i < p->n_sides; i++)
 		b->cost += b->spec.sides[i].path->cost;
-	/* The scan of each partition has its own copy of the sides. */
-	if (b->cost >= c->cost ||
-	    set_columns(b) *
-		    fmax(1, sql_tables_read(x, table->rel, &table->filter) /
-				FULL_COPIES_MAX) >
-		EX_PROGRAM_SIDE_BYTES)
+	if (b->cost >= c->cost)
 		return;
-	price(b);
+	/* The scan of each partition has its own copy of the sides. */
+	passes = plan_passes(
+	    b, set_columns(b) *
+		   fmax(1, sql_tables_read(x, table->rel, &table->filter) /
+			       FULL_COPIES_MAX));
+	if (passes > b->spec.passes_max)
+		return;
+	price(b, passes);
 	b->cost += sql_pushed_result_cost(c, table->rel);
 	/* The ordinary plan may have to read the sides a second time. */
 	if (b->cost >= c->cost || sql_input_varies(x->plan, q) ||
@@ -311,12 +394,12 @@ sql_offer_broadcast(struct sql_push_choice *c)
 }
 
 struct err *
-sql_plan_receiver(const struct sql_broadcast *b, struct sql_conjs *conjs,
-    struct sql_plan_node **out)
+sql_plan_receiver(const struct sql_broadcast *b, struct sql_exec *run,
+    struct sql_conjs *conjs, struct sql_plan_node **out)
 {
 	const struct sql_planning *p = &b->planning;
 
-	TRY(sql_scan_plan(p->x, p->q, b->table->rel, conjs, p->flat, out));
+	TRY(sql_scan_plan(run, p->q, b->table->rel, conjs, p->flat, out));
 	/* If the scan refuses, the gateway joins all rows. */
 	if (sql_is_append_plan(*out))
 		(void)sql_append_run(*out, &b->program);

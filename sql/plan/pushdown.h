@@ -68,6 +68,8 @@ struct sql_broadcast_side {
 	struct expr **keys; /* over the side's rows */
 	/* For each key: so many values become a condition of the scan. */
 	uint32_t *list_max;
+	/* Of a spatial side, which is the term's outer side. */
+	struct sql_join_term *near;
 };
 
 struct sql_broadcast {
@@ -78,10 +80,17 @@ struct sql_broadcast {
 	struct ex_program program; /* over the base row, without rows so far */
 	struct sql_broadcast_side *sides;
 	struct expr *indexed_key; /* is expected to select an index; or NULL */
+	/* The only side of an inner spatial join may be sent in parts, each
+	 * with a scan of its own: a *pass*. With `searches`, the rectangles of
+	 * a part select the rows through an index. */
+	uint32_t passes_max;
+	bool searches;
 };
+
+#define SQL_SEARCHING_PASS_ROWS 128u /* as many windows fit one search */
 
 /* Plans the scan of the large table, once the program has the sides' rows. */
 struct err *sql_plan_receiver(const struct sql_broadcast *b,
-    struct sql_conjs *conjs, struct sql_plan_node **out);
+    struct sql_exec *run, struct sql_conjs *conjs, struct sql_plan_node **out);
 
 #endif

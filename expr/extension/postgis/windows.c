@@ -226,12 +226,19 @@ ex_geo_query(struct arena *a, const struct ex_term_condition *c)
 		t->has_distance ? c->call->args[2]->u.con.u.d : 0));
 }
 
-struct ex_term_query
-ex_geo_distance_query(struct arena *a, uint32_t column,
+struct geo_boxes
+ex_geo_distance_windows(
     const struct ex_func *measure, struct val v, double limit)
 {
 	const struct geo_test t = {measure->name, {ALL_SIDES, ALL_SIDES},
 	    measure->id == GEO_FN_DISTANCE_BOX, true};
 
-	return query_of(a, column, ex_geo_windows(&t, 0, v, limit));
+	return ex_geo_windows(&t, 0, v, limit);
+}
+
+struct ex_term_query
+ex_geo_distance_query(struct arena *a, uint32_t column,
+    const struct ex_func *measure, struct val v, double limit)
+{
+	return query_of(a, column, ex_geo_distance_windows(measure, v, limit));
 }

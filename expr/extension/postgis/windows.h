@@ -40,13 +40,16 @@ bool ex_geo_test_is_local(const struct geo_test *t);
  * not NULL. The distance counts only if the test has one. */
 struct geo_boxes ex_geo_windows(
     const struct geo_test *t, uint32_t side, struct val v, double distance);
+/* Returns the windows for the values whose distance from v is at most `limit`.
+ * `measure` is the function of <-> or <#>. */
+struct geo_boxes ex_geo_distance_windows(
+    const struct ex_func *measure, struct val v, double limit);
 
 /* The functions of the operator classes. */
 void ex_geo_terms(struct ex_term_set *out, struct val v);
 struct ex_term_query ex_geo_query(
     struct arena *a, const struct ex_term_condition *c);
-/* Returns the query for the values whose distance from v is at most `limit`.
- * `measure` is the function of <-> or <#>. */
+/* Returns the query for ex_geo_distance_windows. */
 struct ex_term_query ex_geo_distance_query(struct arena *a, uint32_t column,
     const struct ex_func *measure, struct val v, double limit);
 

@@ -220,6 +220,9 @@ scan_element(struct scan *s)
 		lift_enforcement(s);
 	else if (e->alters_constraint && is_word(s, s->t, "inherit"))
 		lift(s, 1, SQL_NOTE_INHERIT);
+	else if (e->alters_constraint && is_word(s, s->t, "no") &&
+		 is_word(s, ahead(s, 1), "inherit"))
+		lift(s, 2, SQL_NOTE_DISINHERIT);
 	e->n_tokens++;
 }
 

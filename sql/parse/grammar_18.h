@@ -12,6 +12,7 @@ enum sql_note_kind {
 	SQL_NOTE_VIRTUAL,  /* it was given to the grammar as a check */
 	SQL_NOTE_NOT_NULL, /* the same; `name` is the column */
 	SQL_NOTE_NO_INHERIT,
+	SQL_NOTE_DISINHERIT, /* NO INHERIT in ALTER CONSTRAINT */
 	SQL_NOTE_INHERIT,
 	SQL_NOTE_ENFORCED,
 	SQL_NOTE_NOT_ENFORCED,

@@ -181,8 +181,9 @@ apply(struct arena *a, const struct sql_note *n, const struct search *x)
 		c->ref_period = true;
 		return NULL;
 	default:
-		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-		    "ALTER CONSTRAINT ... INHERIT is not supported");
+		c->kind = SQL_CON_NOT_NULL;
+		c->no_inherit = n->kind == SQL_NOTE_DISINHERIT;
+		return NULL;
 	}
 }
 
@@ -198,6 +199,9 @@ feature_of(const struct sql_note *n, const struct sql_constraint *c)
 		return c->no_inherit  ? "NOT NULL with NO INHERIT"
 		       : c->not_valid ? "NOT NULL with NOT VALID"
 				      : NULL;
+	case SQL_NOTE_INHERIT:
+	case SQL_NOTE_DISINHERIT:
+		return "ALTER CONSTRAINT with INHERIT";
 	case SQL_NOTE_NOT_ENFORCED:
 		return "NOT ENFORCED";
 	case SQL_NOTE_WITHOUT_OVERLAPS:

@@ -77,6 +77,9 @@ translate(
 		in->failure = SQL_PG_INCOMPLETE;
 	if (str_has_prefix(str_c(message), str_c("trailing junk after")))
 		in->failure = SQL_PG_JUNK;
+	if (!strcmp(
+		message, "FOREIGN KEY constraints cannot be marked NO INHERIT"))
+		in->failure = SQL_PG_NO_INHERIT;
 	/* The token at the end of a message may stop inside a character. */
 	if (!str_utf8(str_c(message), &valid))
 		message = arena_printf(a, "%.*s\"", (int)valid, message);

@@ -274,7 +274,9 @@ parse_as_18(struct conv *c, const char *sql, struct err *refusal,
 	const char *lifted = sql_grammar_18_lift(c->arena, sql, &c->notes);
 	struct err *e;
 
-	if (!lifted || refusal->position < at(c, (int)c->notes.first))
+	/* The refusal of NO INHERIT has no position. */
+	if (!lifted || (failure != SQL_PG_NO_INHERIT &&
+			   refusal->position < at(c, (int)c->notes.first)))
 		return refusal;
 	e = parse_text(c, lifted, stmts, n);
 	if (!e)
@@ -304,7 +306,9 @@ sql_pg_parse(struct arena *a, struct sql_pg_input *in, struct sql_stmt **stmts,
 		e = misplaced ? misplaced : e;
 	}
 	/* The grammar itself has refused the text if nothing was converted. */
-	if (e && !c.n_done && strcmp(e->sqlstate, SYNTAX_ERROR) == 0)
+	if (e && !c.n_done &&
+	    (strcmp(e->sqlstate, SYNTAX_ERROR) == 0 ||
+		in->failure == SQL_PG_NO_INHERIT))
 		e = parse_as_18(&c, lifted ? lifted : in->sql, e, stmts, n);
 	arena_free(c.scratch);
 	return e;

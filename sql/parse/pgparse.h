@@ -19,6 +19,8 @@ struct sql_lifted {
 enum sql_pg_failure {
 	SQL_PG_OTHER,
 	SQL_PG_INCOMPLETE, /* the text ends too early */
+	SQL_PG_NO_INHERIT, /* 0A000, which ALTER CONSTRAINT of version 18 gets
+			    */
 	SQL_PG_JUNK        /* a number or parameter runs into a word */
 };
 

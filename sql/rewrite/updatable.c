@@ -1,5 +1,6 @@
 /* Decides whether one view is automatically updatable, and binds its query. */
 #include "cluster/options.h"
+#include "sql/ast/columns.h"
 #include "sql/bind/column_use.h"
 #include "sql/bind/privilege.h"
 #include "sql/bind/stored.h"
@@ -140,20 +141,59 @@ refusal_of_column(const struct sql_select *s, const struct cl_table *t,
 	return COLUMNS("are not columns of their base relation");
 }
 
+/* Binds the outputs again, with a virtual column as a plain one. Only names
+ * matter for that, so any other output becomes a NULL. */
+static struct err *
+bind_unexpanded(
+    struct sql_ectx *c, const struct sql_select *s, struct sql_out **outs)
+{
+	struct arena *a = c->b->arena;
+	struct sql_rel *r = c->scope->query->rels[0];
+	struct sql_rel_col *cols = r->cols;
+	struct sql_targets names = s->targets;
+	bool any = false;
+	struct err *e;
+	uint32_t n;
+
+	for (uint32_t i = 0; i < r->n_cols; i++)
+		any |= cols[i].virtual != NULL;
+	if (!any || !names.n)
+		return NULL;
+	names.items = arena_dup(a, names.items, names.n * sizeof *names.items);
+	for (uint32_t i = 0; i < names.n; i++)
+		if (names.items[i].expr->kind != SQL_E_COLUMN &&
+		    !sql_expr_has_star(a, names.items[i].expr))
+			names.items[i].expr =
+			    arena_dup(a, &(struct sql_expr){.kind = SQL_E_NULL},
+				sizeof(struct sql_expr));
+	r->cols = arena_dup(a, cols, r->n_cols * sizeof *cols);
+	for (uint32_t i = 0; i < r->n_cols; i++)
+		r->cols[i].virtual = NULL;
+	e = sql_bind_targets(c, &names, outs, &n);
+	r->cols = cols;
+	return e;
+}
+
 /* A column of an open table may have changed its type; the view's has not. */
 static struct err *
-list_columns(struct sql_bind *b, const struct cl_view *v,
-    const struct sql_select *s, const struct sql_query *q,
-    struct sql_view_query *out)
+list_columns(struct sql_ectx *ec, const struct cl_view *v,
+    const struct sql_select *s, struct sql_view_query *out)
 {
+	struct sql_bind *b = ec->b;
+	const struct sql_query *q = ec->scope->query;
+	const struct cl_table *t = q->rels[0]->table;
+	struct sql_out *plain = q->outs;
+
+	TRY(bind_unexpanded(ec, s, &plain));
 	out->columns = NEW_N(b->arena, struct sql_view_column, q->n_outs + 1);
 	for (uint32_t i = 0; i < v->n_columns; i++) {
 		struct sql_view_column *c = &out->columns[i];
 
 		c->expr = q->outs[i].expr;
-		c->refusal =
-		    refusal_of_column(s, q->rels[0]->table, &q->outs[i]);
-		c->below = c->refusal ? 0 : c->expr->u.col;
+		if (plain[i].expr->node != EX_COLUMN)
+			plain[i] = q->outs[i];
+		c->refusal = refusal_of_column(s, t, &plain[i]);
+		c->below = c->refusal ? 0 : plain[i].expr->u.col;
 		if (c->expr->type != v->columns[i].type)
 			TRY(sql_coerce(b, c->expr, v->columns[i].type,
 			    v->columns[i].typmod, EX_EXPLICIT, &c->expr));
@@ -196,7 +236,7 @@ bind_query(struct sql_bind *b, const struct cl_view *v,
 	out->refusal = refusal_of_outputs(q);
 	if (out->refusal)
 		return NULL;
-	TRY(list_columns(b, v, s, q, out));
+	TRY(list_columns(&c, v, s, out));
 	if (!s->where)
 		return NULL;
 	c = (struct sql_ectx){.b = b, .scope = &scope, .clause = "WHERE"};

@@ -158,10 +158,11 @@ is_inheritable(
 		return cl_table_column(t, str_c(cmd->name)) != NULL;
 	case SQL_ALTER_ADD_COLUMN:
 		return true;
+	case SQL_ALTER_DROP_NOT_NULL:
+		return !only && !cmd->constraint;
 	case SQL_ALTER_SET_DEFAULT:
 	case SQL_ALTER_DROP_DEFAULT:
 	case SQL_ALTER_SET_NOT_NULL:
-	case SQL_ALTER_DROP_NOT_NULL:
 	case SQL_ALTER_STATISTICS:
 	case SQL_ALTER_STORAGE:
 		return !only;

@@ -20,6 +20,10 @@ struct err *gw_partition_define(struct gw_portal *p,
 /* 42P16 for a NO INHERIT check of the partitioned table with this name. */
 struct err *gw_partition_check_inherits(
     struct arena *a, struct str table, const struct sql_constraint *c);
+/* Whether a new partition may declare `c` for a column that it has inherited.
+ */
+struct err *gw_partition_check_column(struct gw_portal *p,
+    const struct cl_column *inherited, const struct sql_constraint *c);
 /* Checks the keys of the new table and attaches it, as far as ct says so. */
 struct err *gw_partition_created(
     struct gw_portal *p, const struct sql_create_table *ct, uint32_t id);

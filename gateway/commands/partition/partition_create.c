@@ -170,3 +170,26 @@ gw_partition_create_index(struct gw_portal *p, const struct cl_table *t,
 	TRY(gw_ddl_create_index(&p->stmt, p->arena, def, created));
 	return gw_partition_propagate(p, cl_table_oid(t), before, ci->only);
 }
+
+struct err *
+gw_partition_check_column(struct gw_portal *p,
+    const struct cl_column *inherited, const struct sql_constraint *c)
+{
+	const bool generated = c->kind == SQL_CON_GENERATED;
+
+	if (c->kind == SQL_CON_IDENTITY || (generated && p->env.postgres < 17))
+		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "%s columns are not supported on partitions",
+		    generated ? "generated" : "identity");
+	if (generated && !inherited->generated)
+		return ERR(p->arena, ERRCODE_INVALID_COLUMN_DEFINITION,
+		    "child column \"%.*s\" specifies generation expression",
+		    STR_FMT(inherited->name));
+	if (generated && c->is_virtual != inherited->is_virtual)
+		return ERR(p->arena, ERRCODE_INVALID_COLUMN_DEFINITION,
+		    "column \"%.*s\" inherits from generated column of "
+		    "different "
+		    "kind",
+		    STR_FMT(inherited->name));
+	return NULL;
+}

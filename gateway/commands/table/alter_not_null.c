@@ -3,6 +3,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/publication.h"
 #include "cluster/temporal.h"
+#include "gateway/commands/table/ddl_alter.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/not_null.h"
 #include "gateway/schema/pending_int.h"
@@ -65,7 +66,7 @@ absorb_check(struct gw_edit *e, struct cl_check check)
 {
 	struct cl_table *t = e->table;
 
-	if (check.no_inherit)
+	if (check.no_inherit && (!e->cmd->constraint || e->run->below))
 		return ERR(e->a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "cannot change NO INHERIT status of NOT NULL constraint "
 		    "\"%.*s\" on relation \"%.*s\"",
@@ -161,10 +162,39 @@ drop_not_null(struct gw_edit *e)
 	return NULL;
 }
 
+/* A check with NO INHERIT takes the place of the bit. */
+static struct err *
+disinherit(struct gw_edit *e)
+{
+	const struct gw_not_null *own = on_column(e);
+	const struct sql_constraint written = gw_not_null_as_check(
+	    e->a, (struct sql_constraint){0}, e->cmd->name);
+	struct cl_check check = {
+	    .validated = true, .no_inherit = true, .not_null = true};
+	struct str column;
+
+	if (!own)
+		return gw_no_constraint(
+		    e->a, e->table, str_c(e->cmd->constraint->name));
+	check.name = own->name;
+	check.comment = own->comment;
+	if (drop_not_null(e))
+		return ERR(e->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "NO INHERIT is not supported for the NOT NULL of a primary "
+		    "key, an identity column or a replica identity");
+	TRY(sql_check_define(
+	    e->a, &e->env, e->table, written.expr, &check.condition, &column));
+	gw_checks_put(e->a, &e->table->checks, &e->table->n_checks, &check);
+	return NULL;
+}
+
 struct err *
 gw_alter_drop_not_null(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
-	return gw_alter_edit_column(x, cmd, drop_not_null, NULL);
+	if (!cmd->constraint)
+		return gw_alter_edit_column(x, cmd, drop_not_null, NULL);
+	TRY(gw_not_null_keep_below(x));
+	return gw_alter_edit_column(x, cmd, disinherit, NULL);
 }
 
 /* ---- descendants ---- */
@@ -567,6 +597,53 @@ translate_set(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 	return validate(x, own);
 }
 
+/* ALTER CONSTRAINT ... [NO] INHERIT */
+static struct err *
+translate_inherit(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	const struct sql_constraint *c = cmd->constraint;
+	const struct str name = str_c(c->name);
+	const struct gw_not_null *own = gw_not_null_named(
+	    gw_not_nulls_of(x->a, x->p->env.catalog, x->t), name);
+
+	if (own && c->deferrable)
+		return ERR(x->a, ERRCODE_WRONG_OBJECT_TYPE,
+		    "constraint \"%s\" of relation \"%.*s\" is not a foreign "
+		    "key constraint",
+		    c->name, STR_FMT(x->t->name));
+	if (!own)
+		return gw_is_constraint(
+			   &(struct gw_change){
+			       .catalog = gw_catalog_retain(
+				   gw_txn_catalog(x->p->session), x->a)},
+			   x->t, name)
+			   ? ERR(x->a, ERRCODE_WRONG_OBJECT_TYPE,
+				 "constraint \"%s\" of relation \"%.*s\" is "
+				 "not a "
+				 "not-null constraint",
+				 c->name, STR_FMT(x->t->name))
+			   : gw_no_constraint(x->a, x->t, name);
+	if (c->no_inherit && own->n_parents)
+		return ERR(x->a, BAD_STATE,
+		    "cannot alter inherited constraint \"%s\" on relation "
+		    "\"%.*s\"",
+		    c->name, STR_FMT(x->t->name));
+	if (c->no_inherit == (own->check && own->check->no_inherit))
+		return NULL;
+	if (x->t->partitioning.strategy || own->column->is_virtual ||
+	    (own->check && !own->check->validated) ||
+	    (x->stmt->only && !c->no_inherit))
+		return ERR(x->a, ERRCODE_FEATURE_NOT_SUPPORTED,
+		    "cannot change NO INHERIT status of NOT NULL constraint "
+		    "\"%s\" on relation \"%.*s\"",
+		    c->name, STR_FMT(x->t->name));
+	append(x, (struct sql_alter_cmd){c->no_inherit ? SQL_ALTER_DROP_NOT_NULL
+						       : SQL_ALTER_SET_NOT_NULL,
+		      .name = arena_cstr(x->a, own->column->name),
+		      .constraint = cmd->constraint});
+	return NULL;
+}
+
 struct err *
 gw_not_null_translate(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 {
@@ -592,6 +669,10 @@ gw_not_null_translate(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
 			 cmd->kind == SQL_ALTER_DROP_NOT_NULL ? cmd->name
 							      : NULL)))
 			return drop(x, own);
+		break;
+	case SQL_ALTER_CONSTRAINT:
+		if (c->kind == SQL_CON_NOT_NULL)
+			return translate_inherit(x, cmd);
 		break;
 	case SQL_ALTER_VALIDATE:
 		if (!(own = subject_of(x, cmd, NULL)))

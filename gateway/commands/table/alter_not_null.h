@@ -16,7 +16,8 @@ void gw_edit_name_not_null(struct gw_edit *e, struct cl_column *c);
  * would change. */
 struct err *gw_not_null_keep_below(struct gw_alter_run *x);
 
-/* cmd->word of SET NOT NULL is the constraint's name, or NULL. */
+/* cmd->word of SET NOT NULL is the constraint's name, or NULL. With
+ * cmd->constraint, the two only clear or set its NO INHERIT. */
 gw_alter_binder gw_alter_set_not_null, gw_alter_drop_not_null;
 /* 23502 if the column is NULL in some row. */
 struct err *gw_alter_check_not_null(struct gw_alter_run *x, const char *column);

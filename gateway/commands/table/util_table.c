@@ -411,11 +411,7 @@ refine_column(struct making *m, const struct sql_column_def *d)
 	for (uint32_t k = 0; k < d->constraints.n; k++) {
 		const struct sql_constraint *c = &d->constraints.items[k];
 
-		if (c->kind == SQL_CON_IDENTITY || c->kind == SQL_CON_GENERATED)
-			return ERR(m->a, ERRCODE_FEATURE_NOT_SUPPORTED,
-			    "%s columns are not supported on partitions",
-			    c->kind == SQL_CON_IDENTITY ? "identity"
-							: "generated");
+		TRY(gw_partition_check_column(m->p, &m->columns[i], c));
 		if (c->kind == SQL_CON_DEFAULT && m->columns[i].generated)
 			return twice(m, &m->columns[i],
 			    "both default and generation expression",

@@ -94,3 +94,25 @@ alter table strict add x bool generated always as (m is null);
 alter table strict alter b set expression as (p);
 alter table strict alter b set statistics 10;
 alter table strict add x int generated always as (p * 2) stored;
+-- A view passes DEFAULT on to a virtual column.
+create table base (id int primary key, a int, v int generated always as (a * 2));
+create view whole as select * from base;
+create view renamed as select id, w.v as doubled, a, v + 1 as more from whole w;
+insert into whole values (1, 1, default), (2, 2, default) returning *;
+insert into renamed (id, doubled, a) values (3, default, 3) returning *;
+insert into whole values (3, 4, default) on conflict (id) do update set a = excluded.v + whole.v returning *;
+update renamed set a = 5 where doubled = 2 returning *;
+insert into whole values (4, 4, 8);
+update renamed set doubled = 1;
+update renamed set more = default;
+select column_name, is_updatable from information_schema.columns where table_name = 'renamed' order by 1;
+-- A partition can have its own generation expression.
+create table sliced (k int, v int generated always as (k * 2), s int generated always as (k * 2) stored) partition by list (k);
+create table slice partition of sliced (v generated always as (k * 3), s generated always as (k * 5) stored) for values in (1, 2);
+create table bad partition of sliced (v generated always as (k) stored) default;
+create table bad partition of sliced (k generated always as (1) stored) default;
+insert into sliced values (1);
+insert into slice values (2);
+select * from sliced order by k;
+select * from slice order by k;
+update sliced set k = 2 returning s;

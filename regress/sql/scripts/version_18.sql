@@ -49,4 +49,4 @@ alter database :db set skaidb.postgres_version = 17;
 create extension btree_gist;
 create table p (id int, valid int4range, primary key (id, valid without overlaps)) partition by hash (id);
 create table c (id int, valid int4range, foreign key (id, period valid) references p);
-alter table t alter constraint t_a_not_null no inherit;
+alter table t alter constraint t_id_not_null no inherit;

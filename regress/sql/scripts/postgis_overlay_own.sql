@@ -21,8 +21,8 @@ select ST_Intersects('CIRCULARSTRING(0 0,1 1,2 0)'::geometry, 'POINT(1 1)');
 -- A line without length still has a place.
 select ST_Intersects('LINESTRING(1 1,1 1)'::geometry, 'LINESTRING(0 0,2 2)');
 -- A ring that is not closed.
-select ST_IsValidReason(g), ST_Area(ST_MakeValid(g)) from (select ('0103000000010000000300000000000000000000000000000000000000'
-  '00000000000000400000000000000000' '00000000000000400000000000000040')::geometry g) s;
+select ST_IsValidReason(g), ST_Area(ST_MakeValid(g)) from (select
+  '01030000000100000003000000000000000000000000000000000000000000000000000040000000000000000000000000000000400000000000000040'::geometry g) s;
 -- Rounding must not put a point on a line.
 select k, ST_Intersects('LINESTRING(-12 -12,24 24)', ST_Point(0.5, 0.5 + k * 2::float8 ^ -53)),
     ST_Contains('POLYGON((-12 -12,24 24,-12 24,-12 -12))', ST_Point(0.5, 0.5 + k * 2::float8 ^ -53)) from generate_series(-1, 1) k;

@@ -97,6 +97,7 @@ GEO_JOB(simplify, "ST_SimplifyPreserveTopology")
 
 GEO_JOB(simplify_hull, "ST_SimplifyPolygonHull")
 {
+	j->keeps_empty_parts = true;
 	GEO_RETURN(j, GEOSPolygonHullSimplify, input(j), j->numbers[1] != 0,
 	    finite_number(j, "fraction"));
 }

@@ -4,6 +4,7 @@
 
 #include "expr/array/array.h"
 #include "expr/extension/postgis/boxes.h"
+#include "expr/extension/postgis/float_box.h"
 #include "expr/extension/postgis/geos_job.h"
 #include "expr/extension/postgis/overlay.h"
 
@@ -71,7 +72,9 @@ GEO_JOB(union_of_all, "ST_Union")
 
 	if (!j->n_shapes)
 		return;
-	j->wants_z = j->shapes[0]->has_z;
+	for (uint32_t i = j->n_shapes; i-- > 0;)
+		if (!ex_geo_is_empty(j->shapes[i]))
+			j->wants_z = j->shapes[i]->has_z;
 	if (!ex_geo_is_empty(&all)) {
 		dissolve(j, &all);
 		return;
@@ -124,6 +127,8 @@ clip_value(struct arena *a, const struct val args[2], struct val *out)
 	struct geo_head h = ex_geo_head(args[0]);
 	struct geo_box box = ex_geo_box2d_of(args[1]);
 
+	/* PostGIS tests the box that an index has. */
+	h.box = ex_geo_float_box(&h.box);
 	if (!h.has_box || ex_geo_box_covers(&box, &h.box)) {
 		*out = args[0];
 		return NULL;

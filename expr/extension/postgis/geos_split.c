@@ -164,7 +164,7 @@ split_part(struct geo_job *j, struct geo *g, const struct geo *blade,
 
 GEO_JOB(split, "ST_Split")
 {
-	struct geo *pieces = ex_geo_job_empty(j, GEO_COLLECTION);
+	struct geo *pieces = ex_geo_new(j->arena, GEO_COLLECTION, j->shapes[0]);
 
 	j->wants_z = j->shapes[0]->has_z;
 	split_part(j, j->shapes[0], j->shapes[1], pieces);

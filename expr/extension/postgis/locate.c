@@ -173,6 +173,7 @@ wind(struct winding *w, const struct geo_point *v, size_t edges)
 		    (v[0].y < p.y && v[1].y < p.y) ||
 		    (v[0].x < p.x && v[1].x < p.x))
 			continue;
+		guard_poll();
 		up = crossings(w, v, v + 1);
 		side = v[0].x > p.x && v[1].x > p.x
 			   ? (up ? up : 2)

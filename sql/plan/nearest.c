@@ -212,9 +212,10 @@ next_radius(const struct sql_rings *r, const struct sql_ring_position *at)
 	double rows = (double)at->rows;
 	double aim = with_margin(fmax(r->goal.wanted, 2 * rows));
 	double growth = at->rows ? sqrt(aim / rows) : GROWTH_MAX;
-	double radius = at->radius * fmin(GROWTH_MAX, fmax(GROWTH_MIN, growth));
+	double radius = fmax(at->radius, RADIUS_MIN) *
+			fmin(GROWTH_MAX, fmax(GROWTH_MIN, growth));
 
-	if (at->rings == RINGS_MAX || at->radius >= at->farthest ||
+	if (at->rings == RINGS_MAX || !(at->radius < at->farthest) ||
 	    rows >
 		SHARE_MAX * sql_table_rows(r->planning.x, r->table->rel->table))
 		return HUGE_VAL;
@@ -286,9 +287,12 @@ sql_scan_by_terms(struct sql_plan_node *scan, const struct cl_index *index,
 	scan->u.scan->req.terms = arena_dup(scan->x->arena, q, sizeof *q);
 }
 
-/* Plans the whole goal as one search at the nodes, or leaves *out NULL. */
+/* Plans a search at the nodes for the first rows of a path, or leaves *out
+ * NULL.
+ */
 static struct err *
-plan_search(const struct sql_rings *r, struct sql_plan_node **out)
+plan_search(const struct sql_rings *r, const struct sql_path *ring,
+    const struct sql_goal *first, struct sql_plan_node **out)
 {
 	struct measure m = measure_of(r->distance);
 	struct ex_proximity how = {
@@ -298,14 +302,12 @@ plan_search(const struct sql_rings *r, struct sql_plan_node **out)
 	struct sql_plan_node *scan, *sorted;
 	const struct sql_scan_req *req;
 	struct ex_term_query q;
-	struct sql_path all;
 
-	if (!index || !r->goal.first)
+	if (!index)
 		return NULL;
-	all = whole_table(r);
-	TRY(plan_ring(r, &all, &scan, &sorted));
+	TRY(plan_ring(r, ring, &scan, &sorted));
 	if (!sql_is_scan_plan(scan) ||
-	    !sql_push_first_rows(scan, r->planning.q, &r->goal))
+	    !sql_push_first_rows(scan, r->planning.q, first))
 		return NULL;
 	req = &scan->u.scan->req;
 	if (req->index || req->n_candidates ||
@@ -316,6 +318,16 @@ plan_search(const struct sql_rings *r, struct sql_plan_node **out)
 	sql_scan_by_terms(scan, index, &q);
 	*out = sorted;
 	return NULL;
+}
+
+static bool
+is_last(const struct sql_rings *r, const struct sql_ring_position *at)
+{
+	if (at->full)
+		return at->rows < at->full || at->last.null;
+	/* A ring omits the rows beyond the goal's first, so none may follow. */
+	return isinf(at->radius) ||
+	       (r->goal.first && at->rows >= r->goal.first);
 }
 
 /* Returns 0 if the next ring should have all remaining rows. */
@@ -345,7 +357,7 @@ next_ranked_ring(const struct sql_rings *r, struct sql_ring_position *at,
 	struct sql_plan_node *scan;
 	struct sql_path ring;
 
-	if (at->rings && (at->rows < at->full || at->last.null))
+	if (at->rings && is_last(r, at))
 		return NULL;
 	ring = whole_table(r);
 	if (at->rings++)
@@ -360,6 +372,34 @@ next_ranked_ring(const struct sql_rings *r, struct sql_ring_position *at,
 	return NULL;
 }
 
+/* Plans a ring with a number of rows instead of a radius, or leaves *out NULL.
+ * The nodes read the rows of earlier rings again, so it suits only the first
+ * few. */
+static struct err *
+search_ring(const struct sql_rings *r, const struct sql_path *ring,
+    struct sql_ring_position *at, struct sql_plan_node **out)
+{
+	double size = fmax(with_margin(r->goal.wanted),
+	    (RANKED_GROWTH - 1) * (double)at->rows);
+	struct sql_goal first = {
+	    .terms = r->goal.terms, .n_terms = 1, .ties = EX_TIES_LAST};
+
+	if (r->goal.first && !at->rings) {
+		TRY(plan_search(r, ring, &r->goal, out));
+		at->radius = *out ? HUGE_VAL : 0;
+	}
+	if (r->goal.first || size > SQL_TOP_MAX || (at->rings && !at->full))
+		return NULL;
+	first.first = (uint64_t)size;
+	TRY(plan_search(r, ring, &first, out));
+	if (!*out)
+		return NULL;
+	at->full = at->rows + first.first;
+	*out = sql_limit_plan(
+	    r->planning.x, *out, 0, first.first, r->sort->keys, 1);
+	return NULL;
+}
+
 struct err *
 sql_next_ring(const struct sql_rings *r, struct sql_ring_position *at,
     struct sql_plan_node **out)
@@ -370,18 +410,21 @@ sql_next_ring(const struct sql_rings *r, struct sql_ring_position *at,
 	*out = NULL;
 	if (r->ranked)
 		return next_ranked_ring(r, at, out);
-	/* A ring omits the rows beyond the goal's first, so none may follow. */
-	if (isinf(at->radius) || (r->goal.first && at->rows >= r->goal.first))
+	if (is_last(r, at))
 		return NULL;
-	if (!at->rings)
-		TRY(plan_search(r, out));
-	if (*out) {
-		at->radius = HUGE_VAL;
-		return NULL;
+	if (at->full) {
+		at->radius = at->last.u.d;
+		at->farthest = HUGE_VAL;
 	}
 	ring = whole_table(r);
 	if (at->rings)
 		add_limit(r, at->radius, false, &ring.filter);
+	TRY(search_ring(r, &ring, at, out));
+	if (*out) {
+		at->rings++;
+		return NULL;
+	}
+	at->full = 0;
 	at->radius = at->rings ? next_radius(r, at) : first_radius(r, at);
 	at->rings++;
 	if (!isinf(at->radius))

@@ -5,11 +5,12 @@
  * and sort. The rings partition the rows of one snapshot, and the last ring has
  * no outer limit, so their radii affect only the speed.
  *
- * If the number of rows is known, the nodes can search an index of rectangles
- * for them (expr/inverted/proximity.h). The first ring is then the only one.
- *
  * A vector index finds the nearest rows, and not those within a radius. So a
- * *ranked* ring has a number of rows, and its last one gives the radius. */
+ * *ranked* ring has a number of rows, and its last one gives the radius.
+ *
+ * If the nodes can search an index of rectangles (expr/inverted/proximity.h),
+ * the first rings are ranked too. With a known number of rows, one is enough.
+ */
 #ifndef SQL_PLAN_NEAREST_H
 #define SQL_PLAN_NEAREST_H
 

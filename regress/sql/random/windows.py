@@ -201,15 +201,16 @@ class Trial:
         r = self.r
         column = r.choice("gggghhhpb")
         other, where = self.constant(column), r.choice(FILTERS)
-        kind = r.choice(["test"] * 10 + ["nearest"] * 5 + ["near", "rings", "lateral"])
+        kind = r.choice(["test"] * 10 + ["nearest"] * 5 + ["near", "rings", "lateral"]
+                        * 2)
         if kind in ("test", "near"):
             where += f" and {self.test(column, other)}"
         if kind == "test":
             return kind, f"select id from {{t}} where {where} order by 1"
         if kind == "rings":
             return kind, (f"select t.id from {{t}} t join (select id as k from plain) j"
-                          f" on k = t.id + 1 where {where}"
-                          f" order by {column} <-> {other}, t.id limit 7")
+                          f" on k = t.id * {r.choice([1, 2, 9])} where {where} order by"
+                          f" {column} <-> {other}, t.id limit {r.choice([1, 7, 30])}")
         if kind != "lateral":
             return kind, self.nearest(column, other, where)
         inner = self.nearest(column, "o.v", where + r.choice(["", " and id <> o.k"]))

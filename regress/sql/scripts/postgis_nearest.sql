@@ -56,3 +56,27 @@ select id from place order by g <-> ST_Point(10.3, 20.2, 4326) limit 3;
 declare c cursor for select id from place order by h <-> 'POINT(-179.9 1.5)';
 fetch 3 from c;
 rollback;
+
+-- A cursor goes on from searches to rings with a radius, and ends with the values that have no distance.
+create function walk(origin geometry, writes bool, out n int, out in_order bool) language plpgsql as $$
+declare
+  c cursor for select g <-> origin from place order by g <-> origin;
+  d float8;
+  before float8 = 0;
+begin
+  n = 0;
+  in_order = true;
+  open c;
+  loop
+    fetch c into d;
+    exit when not found;
+    n = n + 1;
+    in_order = in_order and coalesce(d, 'inf') >= before;
+    before = coalesce(d, 'inf');
+    if writes and n = 20 then update place set kind = kind where id = 1; end if;
+  end loop;
+  close c;
+end $$;
+select * from walk(ST_Point(10.3, 20.2, 4326), false);
+select * from walk(ST_Point(-900, 20.2, 4326), true);
+select p.id from place p join reach on metres = p.kind order by g <-> ST_Point(-900, 20.2, 4326) limit 3;

@@ -168,6 +168,8 @@ GEO_JOB(split, "ST_Split")
 
 	j->wants_z = j->shapes[0]->has_z;
 	split_part(j, j->shapes[0], j->shapes[1], pieces);
+	pieces->has_z &= j->shapes[0]->kind == GEO_POLYGON && j->shapes[0]->n;
+	pieces->has_m = false;
 	if (pieces->n) {
 		pieces->has_z = pieces->parts[0]->has_z;
 		pieces->has_m = pieces->parts[0]->has_m;

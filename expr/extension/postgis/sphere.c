@@ -438,7 +438,7 @@ touches(const struct node *n, struct geo_vector place)
 static bool
 covers_place(const struct geo_globe *g, struct geo_vector place)
 {
-	return ex_geo_globe_encloses(g, place) || touches(g->root, place);
+	return touches(g->root, place) || ex_geo_globe_encloses(g, place);
 }
 
 /* Appends the angles from the start of the edge at which n meets it. */

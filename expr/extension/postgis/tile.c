@@ -82,6 +82,16 @@ to_pixels(struct geo *leaf, void *arg)
 	}
 }
 
+static void
+drop_negative_zeros(struct geo *leaf, void *arg)
+{
+	UNUSED(arg);
+	for (uint32_t i = 0; i < leaf->n; i++) {
+		leaf->points[i].x += 0.0;
+		leaf->points[i].y += 0.0;
+	}
+}
+
 /* Appends the parts of g that `multi` can hold. */
 static void
 gather(struct arena *a, struct geo *multi, struct geo *g)
@@ -391,6 +401,7 @@ BODY(to_tile)
 		g = g->parts[0];
 	}
 	g->srid = head.srid;
+	ex_geo_each_leaf(g, drop_negative_zeros, NULL);
 	return ex_geo_encode(a, g, out);
 }
 

@@ -18,7 +18,7 @@ select state(q) from unnest(array[
     $$ST_Project('POINT(0 0)'::geography, 3e7, 1)$$, $$ST_Segmentize('LINESTRING(0 0,90 0)'::geography, 1e-9)$$,
     $$ST_LineInterpolatePoints('LINESTRING(0 0,90 0)'::geography, 1e-300)$$, $$'SPHEROID["x",1]'::spheroid$$,
     $$ST_Transform(ST_Point(1, 1), 3857)$$, $$ST_Transform(ST_Point(1, 91, 4326), 3857)$$,
-    $$ST_Transform(ST_Point(1, 1, 4326), 99)$$, $$ST_Transform(ST_Point(1, 1, 4326), 'x y z')$$,
+    $$ST_Transform(ST_Point(1, 1, 4326), 99)$$, $$ST_Transform(ST_Point(1, 1, 4326), '+proj=none')$$,
     $$ST_TileEnvelope(1, 2, 0)$$, $$ST_AsMVTGeom(ST_Point(1, 1), 'BOX(0 0,0 1)')$$, $$ST_AsMVT(1)$$,
     $$ST_AsMVT(t) from (select 1 n) t$$, $$ST_AsMVT(t, 'a', 1, 'g', 'id') from (select ST_Point(1, 1) g) t$$]) q;
 

@@ -164,6 +164,7 @@ const struct ex_agg ex_geo_aggregates[] = {
     AGG(2202900, "postgis.st_union", gathering, UNION, GEOMETRY, GEOMETRY),
     AGG(2202901, "postgis.st_union", gathering, UNION_ON_GRID, GEOMETRY,
 	GEOMETRY, FLOAT8),
+    AGG(2202902, "postgis.st_memunion", gathering, UNION, GEOMETRY, GEOMETRY),
     AGG(2202903, "postgis.st_polygonize", gathering, POLYGONIZE, GEOMETRY,
 	GEOMETRY),
     EX_PARTITIONWISE(2201905, "postgis.st_clusterdbscan", ex_geo_dbscan,

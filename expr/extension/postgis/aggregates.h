@@ -5,7 +5,7 @@
 #include "expr/agg/partitionwise.h"
 
 /* The descriptor needs the length of the table as a constant. */
-#define GEO_AGGREGATES 13
+#define GEO_AGGREGATES 14
 extern const struct ex_agg ex_geo_aggregates[];
 
 /* The values that an aggregate has received. */

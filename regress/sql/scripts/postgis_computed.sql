@@ -25,11 +25,11 @@ create view searches as select s.* from (values
 	($$where round(ST_DistanceSphere(g, 'SRID=4326;POINT(0 0)')) between 100000 and 120000$$),
 	($$where ST_Touches(ST_Buffer(g, 1, 'endcap=square'), 'SRID=4326;LINESTRING(0 3,9 3)')
 		and id < 30 order by id desc$$)) v (rest), search(rest) s;
-table searches;
+select * from searches order by index, ids;
 update place set g = ST_Point(5, 5, 4326) where id = 1;
 delete from place where id = 105;
 reindex table place;
-table searches;
+select * from searches order by index, ids;
 select ST_Contains(margin, ST_Point(5.1, 5.1, 4326)) from place where id = 1;
 create table by_area (g geometry) partition by range (ST_Area(g::geography));
 create statistics s on (ST_Area(g::geography)), id from place; analyze place;

@@ -12,6 +12,7 @@
 #define SRID_MAX   998999
 #define TEXT_MAX   2048u /* the columns' length */
 #define ZSTD_LEVEL 9
+#define ROWS_BYTES (64u << 20) /* about ten times what PROJ has */
 /* The number by which web maps knew EPSG:3857 before it had a code. */
 #define WEB_MERCATOR_ALIAS 900913
 
@@ -107,13 +108,9 @@ put_row(FILE *out, PJ_CONTEXT *proj, int srid)
 static void
 print_compressed(const char *text, size_t len)
 {
-	const size_t room = ZSTD_compressBound(len);
-	unsigned char *bytes = malloc(room);
-	size_t n;
+	static unsigned char bytes[ZSTD_COMPRESSBOUND(ROWS_BYTES)];
+	size_t n = ZSTD_compress(bytes, sizeof bytes, text, len, ZSTD_LEVEL);
 
-	if (!bytes)
-		fail("out of memory");
-	n = ZSTD_compress(bytes, room, text, len, ZSTD_LEVEL);
 	if (ZSTD_isError(n))
 		fail(ZSTD_getErrorName(n));
 	printf("#include \"gateway/extension/reference_systems.h\"\n"
@@ -123,16 +120,14 @@ print_compressed(const char *text, size_t len)
 	for (size_t i = 0; i < n; i++)
 		printf("%s%u,", i % 32 ? "" : "\n", bytes[i]);
 	printf("};\n");
-	free(bytes);
 }
 
 int
 main(void)
 {
+	static char text[ROWS_BYTES];
 	PJ_CONTEXT *proj = proj_context_create();
-	char *text = NULL;
-	size_t len = 0;
-	FILE *rows = open_memstream(&text, &len);
+	FILE *rows = fmemopen(text, sizeof text, "w");
 
 	if (!proj || !rows)
 		fail("out of memory");
@@ -144,10 +139,9 @@ main(void)
 	for (int srid = 1; srid <= SRID_MAX; srid++)
 		if (authority_of[srid])
 			put_row(rows, proj, srid);
-	if (fclose(rows))
-		fail("out of memory");
-	print_compressed(text, len);
-	free(text);
+	if (ferror(rows) || fclose(rows))
+		fail("the rows exceed their buffer");
+	print_compressed(text, strlen(text));
 	proj_context_destroy(proj);
 	if (fclose(stdout))
 		fail("could not write the output");

@@ -20,7 +20,8 @@
 enum recipe_kind { BETWEEN_SYSTEMS, FORWARD, INVERSE };
 
 struct operation {
-	struct str recipe; /* from malloc */
+	struct arena *arena; /* of the recipe */
+	struct str recipe;
 	PJ *pj;
 	/* Otherwise PROJ chooses an operation for each point, and its
 	 * definition is that of the last choice. */
@@ -31,7 +32,8 @@ struct operation {
 static _Thread_local struct {
 	PJ_CONTEXT *context;
 	struct operation cache[CACHED];
-	char *directories; /* PROJ's search path, from malloc */
+	struct arena *arena;
+	char *directories; /* PROJ's search path */
 	bool refused;      /* PROJ has asked for a file outside them */
 } proj;
 
@@ -159,13 +161,11 @@ names_path(const char *text)
 static void
 stop_proj(void)
 {
-	for (size_t i = 0; i < CACHED && proj.cache[i].pj; i++) {
+	for (size_t i = 0; i < CACHED && proj.cache[i].pj; i++)
 		proj_destroy(proj.cache[i].pj);
-		free((void *)(uintptr_t)proj.cache[i].recipe.p);
-	}
 	if (proj.context)
 		proj_context_destroy(proj.context);
-	free(proj.directories);
+	arena_free(proj.arena);
 	memset(&proj, 0, sizeof proj);
 }
 
@@ -174,9 +174,11 @@ start_proj(struct arena *a)
 {
 	if (proj.context)
 		return NULL;
-	proj.directories = strdup(proj_info().searchpath);
+	arena_free(proj.arena);
+	proj.arena = arena_new(NULL, "PROJ");
+	proj.directories = arena_strdup(proj.arena, proj_info().searchpath);
 	proj.context = proj_context_create();
-	if (proj.directories && proj.context) {
+	if (proj.context) {
 		proj_log_level(proj.context, PJ_LOG_NONE);
 		proj_context_set_enable_network(proj.context, false);
 		/* This opens the database, with which PROJ is installed. */
@@ -280,19 +282,16 @@ operation_for(struct arena *a, struct str recipe, PJ **out)
 		i++;
 	found = proj.cache[i];
 	if (!str_eq(found.recipe, recipe)) {
-		char *copy;
+		struct operation made = {.pj = NULL};
 
-		TRY(create(a, recipe, out));
-		if (!(copy = realloc(
-			  (void *)(uintptr_t)found.recipe.p, recipe.len))) {
-			proj_destroy(*out);
-			return ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory");
-		}
+		TRY(create(a, recipe, &made.pj));
+		made.arena = arena_new(proj.arena, "recipe");
+		made.recipe = arena_str(made.arena, recipe);
+		made.is_single =
+		    str_has_prefix(str_c(definition_of(made.pj)), STR("proj="));
 		proj_destroy(found.pj);
-		found = (struct operation){
-		    {memcpy(copy, recipe.p, recipe.len), recipe.len}, *out,
-		    strncmp(definition_of(*out), "proj=", strlen("proj=")) ==
-			0};
+		arena_free(found.arena);
+		found = made;
 	}
 	memmove(proj.cache + 1, proj.cache, i * sizeof *proj.cache);
 	proj.cache[0] = found;

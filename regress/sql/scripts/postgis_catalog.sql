@@ -14,7 +14,7 @@ INSERT INTO spatial_ref_sys (srid) VALUES (4326);
 
 -- A dump has only the user's rows, also between the built-in ones.
 INSERT INTO spatial_ref_sys (srid) VALUES (1), (40000), (900914);
-SELECT extcondition[1] dumped FROM pg_extension WHERE extname = 'postgis' \gset
+SELECT extcondition[1] dumped FROM pg_extension WHERE extname = 'postgis' ORDER BY 1 \gset
 \set ECHO none
 SELECT srid FROM spatial_ref_sys :dumped ORDER BY 1;
 \set ECHO all
@@ -30,7 +30,7 @@ ALTER EXTENSION postgis SET SCHEMA other;
 
 -- The views list the columns of all kinds of relation, but no domains, arrays, fields or indexes.
 CREATE VIEW shapes AS
-SELECT f_table_name relation, f_geometry_column, coord_dimension, srid, type FROM geometry_columns ORDER BY 1, 2;
+SELECT f_table_name relation, f_geometry_column, coord_dimension, srid, type FROM geometry_columns;
 CREATE DOMAIN place AS geometry(Point, 4326);
 CREATE TYPE pair AS (g geometry);
 CREATE TABLE kinds (a geometry(PointM, 4326), b geometry(PointZM), c geometry(GeometryZ), d place, e geometry[],
@@ -44,7 +44,7 @@ CREATE TABLE part PARTITION OF parts FOR VALUES IN (1);
 CREATE TEMPORARY TABLE own (g geometry(LineString));
 CREATE VIEW seen AS SELECT a, b::geometry(Polygon, 2154) cast_b, f FROM kinds;
 CREATE MATERIALIZED VIEW kept AS SELECT a, f FROM kinds;
-TABLE shapes;
+TABLE shapes ORDER BY 1, 2;
 SELECT f_table_name, f_geography_column, coord_dimension, srid, type FROM geography_columns ORDER BY 1, 2;
 SELECT postgis_constraint_srid('public', 'checked', 'a'), postgis_constraint_dims('public', 'checked', 'b ("x")'),
     postgis_constraint_type('public', 'checked', 'c'), postgis_constraint_srid('public', 'kinds', 'a');
@@ -54,7 +54,7 @@ CREATE ROLE postgis_catalog_reader;
 GRANT SELECT ON kept TO postgis_catalog_reader;
 GRANT INSERT ON parts TO postgis_catalog_reader;
 SET ROLE postgis_catalog_reader;
-SELECT f_table_name FROM geometry_columns UNION ALL SELECT f_table_name FROM geography_columns;
+SELECT f_table_name FROM geometry_columns UNION ALL SELECT f_table_name FROM geography_columns ORDER BY 1;
 SELECT auth_name FROM spatial_ref_sys WHERE srid = 4326;
 DELETE FROM spatial_ref_sys;
 SELECT AddGeometryColumn('kinds', 'mine', 0, 'POINT', 2);
@@ -74,7 +74,7 @@ SELECT AddGeometryColumn('t', 'x', 0, 'POINT); DROP TABLE t; --', 2);
 SELECT AddGeometryColumn('t', 'x', 1, 'POINT', 2);
 SELECT AddGeometryColumn('Odd %s', 'x', 0, 'POINT', 2);
 SELECT AddGeometryColumn('t', 'a', 0, 'POINT', 2);
-TABLE shapes;
+TABLE shapes ORDER BY 1, 2;
 SELECT conname, pg_get_constraintdef(oid) FROM pg_constraint WHERE conrelid = 't'::regclass ORDER BY 1;
 INSERT INTO t (e) VALUES ('POINT(1 2)');
 SELECT postgis_type_name('POINT', 3), postgis_type_name('tinzm', 4), postgis_type_name('POINTM', 3, false),
@@ -91,9 +91,9 @@ SELECT Find_SRID('other', 't', 'a');
 
 SELECT DropGeometryColumn('t', 'a'), DropGeometryColumn('other', 'Odd %s', 'A "b" %I');
 SELECT DropGeometryColumn('t', 'id');
-TABLE shapes;
+TABLE shapes ORDER BY 1, 2;
 SELECT DropGeometryTable('t'), DropGeometryTable('other', 'Odd %s'), DropGeometryTable('missing');
-TABLE shapes;
+TABLE shapes ORDER BY 1, 2;
 
 -- Populate_Geometry_Columns restricts columns to what they hold.
 CREATE TABLE one (a geometry, b geometry);
@@ -103,11 +103,11 @@ CREATE TABLE mixed (a geometry);
 INSERT INTO mixed VALUES ('POINT(1 2)'), ('LINESTRING(1 2,3 4)');
 SELECT Populate_Geometry_Columns('one'::regclass), Populate_Geometry_Columns('two'::regclass, false),
     Populate_Geometry_Columns('mixed'::regclass);
-TABLE shapes;
+TABLE shapes ORDER BY 1, 2;
 DROP TABLE one, two;
 DELETE FROM mixed WHERE GeometryType(a) = 'POINT';
 SELECT Populate_Geometry_Columns();
-TABLE shapes;
+TABLE shapes ORDER BY 1, 2;
 
 -- ST_EstimatedExtent is near the true extent.
 CREATE TABLE grid (id int PRIMARY KEY, g geometry, nothing geometry);

@@ -31,7 +31,7 @@ begin
     return next d;
   end loop;
 end $$;
-select path, ST_AsText(geom) from first_paths('LINESTRING(0 0,1 1,2 0)');
+select path, ST_AsText(geom) from first_paths('LINESTRING(0 0,1 1,2 0)') order by 1;
 select typtype, typcategory, relkind, relnatts, reltype = t.oid, attname, atttypid::regtype
   from pg_type t join pg_class c on c.oid = typrelid join pg_attribute on attrelid = c.oid
   where typname = 'geometry_dump' and attnum > 0 order by attnum;

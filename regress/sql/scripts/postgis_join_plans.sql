@@ -7,12 +7,13 @@ insert into zone
 select i, box(point(x, y), point(x + 5, y + 5)), ST_Segmentize(ST_MakeEnvelope(x, y, x + 5, y + 5), 0.0625)
 from (select i, i / 15 * 6.0::float8 + 0.5 x, i % 15 * 6.0::float8 + 0.5 y from generate_series(0, 199) i) s;
 analyze spot, zone;
-create function method(query text) returns setof text language plpgsql as $$
+create function method(query text, out steps text) language plpgsql as $$
 declare
     line text;
 begin
     for line in execute 'explain (analyze, costs off, timing off) ' || query loop
-        return query select substring(line from '\w+ Join|Passes: \d+|Joined At Gateway.*') where line ~ '\w Join|Passes|Joined At';
+        steps := concat_ws(', ', steps, substring(line from '(\w+ Join|Passes: \d+|Joined At Gateway.*)(?: \(|$)'));
+        steps := nullif(steps, '');
     end loop;
 end $$;
 -- The nodes join and count. The polygons need two requests.

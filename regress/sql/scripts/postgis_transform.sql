@@ -3,7 +3,7 @@ create extension postgis;
 
 select srid, ST_AsEWKT(ST_Transform(g, srid), 3), ST_AsText(ST_Transform(ST_Transform(g, srid), 4326), 6)
 from (select 'SRID=4326;LINESTRING(13.4 52.5 7,-2 -10 8)'::geometry g) s,
-    unnest(array[4326, 3857, 25832, 32633, 32733, 3035, 3395, 4978]) srid;
+    unnest(array[4326, 3857, 25832, 32633, 32733, 3035, 3395, 4978]) srid order by 1;
 select ST_AsText(ST_Transform('SRID=4326;MULTIPOINT M (190 51 3,-180 0 4)'::geometry, 3857), 3),
     ST_AsText(ST_Transform('SRID=3857;POINT(3e7 3e7)'::geometry, 4326), 9),
     ST_AsEWKT(ST_Transform('SRID=4326;POLYGON EMPTY'::geometry, 25832));

@@ -2,6 +2,7 @@
 -- (expr/extension/postgis/).
 
 -- The script runs as a superuser, so no object of the target schema may stand in for a built-in one.
+-- For the same reason, views and RETURN bodies call the extension's functions with the exact types.
 SET LOCAL search_path = pg_catalog, pg_temp;
 
 CREATE TABLE @extschema@.spatial_ref_sys (
@@ -63,11 +64,11 @@ CREATE VIEW @extschema@.geometry_columns AS
 SELECT current_database()::varchar(256) AS f_table_catalog, n.nspname AS f_table_schema,
     c.relname AS f_table_name, a.attname AS f_geometry_column,
     coalesce(nullif(@extschema@.postgis_typmod_dims(a.atttypmod), 2),
-        @extschema@._postgis_checked(checks, a.attname, 'st_ndims')::integer, 2) AS coord_dimension,
+        @extschema@._postgis_checked(checks, a.attname::text, 'st_ndims'::text)::integer, 2) AS coord_dimension,
     coalesce(nullif(@extschema@.postgis_typmod_srid(a.atttypmod), 0),
-        @extschema@._postgis_checked(checks, a.attname, 'st_srid')::integer, 0) AS srid,
+        @extschema@._postgis_checked(checks, a.attname::text, 'st_srid'::text)::integer, 0) AS srid,
     coalesce(nullif(regexp_replace(upper(@extschema@.postgis_typmod_type(a.atttypmod)), 'ZM?$', ''), 'GEOMETRY'),
-        @extschema@._postgis_checked(checks, a.attname, 'geometrytype'), 'GEOMETRY')::varchar(30) AS type
+        @extschema@._postgis_checked(checks, a.attname::text, 'geometrytype'::text), 'GEOMETRY')::varchar(30) AS type
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_attribute a ON a.attrelid = c.oid,
     LATERAL (SELECT string_agg(pg_get_constraintdef(oid), ' ' ORDER BY conname) FROM pg_constraint
         WHERE conrelid = c.oid AND contype = 'c' AND a.attnum = ANY (conkey)) constraints (checks)
@@ -90,18 +91,18 @@ GRANT SELECT ON @extschema@.geometry_columns, @extschema@.geography_columns TO P
 
 CREATE FUNCTION @extschema@.postgis_constraint_srid(geomschema text, geomtable text, geomcolumn text)
 RETURNS integer LANGUAGE sql STABLE STRICT PARALLEL SAFE
-RETURN @extschema@._postgis_checked(@extschema@._postgis_checks(to_regclass(format('%I.%I', geomschema, geomtable))),
-    geomcolumn, 'st_srid')::integer;
+RETURN @extschema@._postgis_checked(
+    @extschema@._postgis_checks(to_regclass(format('%I.%I', geomschema, geomtable))::oid), geomcolumn, 'st_srid'::text)::integer;
 
 CREATE FUNCTION @extschema@.postgis_constraint_dims(geomschema text, geomtable text, geomcolumn text)
 RETURNS integer LANGUAGE sql STABLE STRICT PARALLEL SAFE
-RETURN @extschema@._postgis_checked(@extschema@._postgis_checks(to_regclass(format('%I.%I', geomschema, geomtable))),
-    geomcolumn, 'st_ndims')::integer;
+RETURN @extschema@._postgis_checked(
+    @extschema@._postgis_checks(to_regclass(format('%I.%I', geomschema, geomtable))::oid), geomcolumn, 'st_ndims'::text)::integer;
 
 CREATE FUNCTION @extschema@.postgis_constraint_type(geomschema text, geomtable text, geomcolumn text)
 RETURNS varchar LANGUAGE sql STABLE STRICT PARALLEL SAFE
-RETURN @extschema@._postgis_checked(@extschema@._postgis_checks(to_regclass(format('%I.%I', geomschema, geomtable))),
-    geomcolumn, 'geometrytype')::varchar;
+RETURN @extschema@._postgis_checked(
+    @extschema@._postgis_checks(to_regclass(format('%I.%I', geomschema, geomtable))::oid), geomcolumn, 'geometrytype'::text)::varchar;
 
 -- An empty schema stands for any, unless the table's name has one before a dot.
 CREATE FUNCTION @extschema@.find_srid(varchar, varchar, varchar) RETURNS integer

@@ -32,6 +32,7 @@
 #define STEP_MS    (SANDBOX_STEP_SECONDS * UINT64_C(1000))
 #define BRIEF_MS   250u
 #define DUE_MS     20u
+#define ABANDON_MS 50
 /* A child that has handled a larger message is ended to release its memory. */
 #define REUSE_BYTES (4u << 20)
 /* So is one in which a library has taken more. */
@@ -82,6 +83,7 @@ struct child {
 };
 
 static _Thread_local struct child thread_child;
+static _Thread_local const atomic_bool *abandon_flag;
 
 /* The children of cancellable calls, between those calls. */
 static struct {
@@ -583,6 +585,31 @@ has_child(struct child *c)
 	return !error;
 }
 
+void
+sandbox_abandon_on(const atomic_bool *flag)
+{
+	abandon_flag = flag;
+}
+
+static bool
+is_abandoned(void)
+{
+	return abandon_flag && *abandon_flag;
+}
+
+/* Returns false if the call is abandoned before the child replies or ends. */
+static bool
+await_reply(const struct child *c)
+{
+	struct pollfd p = {.fd = c->socket, .events = POLLIN};
+
+	while (
+	    abandon_flag && c == &thread_child && poll(&p, 1, ABANDON_MS) <= 0)
+		if (is_abandoned())
+			return false;
+	return true;
+}
+
 static bool
 exchange(struct child *c, struct arena *a, sandbox_fn *fn, struct limits limits,
     struct str request, struct str *reply)
@@ -590,7 +617,7 @@ exchange(struct child *c, struct arena *a, sandbox_fn *fn, struct limits limits,
 	struct header h = {.function = (uintptr_t)fn - (uintptr_t)sandbox_main,
 	    .limits = limits};
 
-	if (!send_message(c->socket, h, request) ||
+	if (!send_message(c->socket, h, request) || !await_reply(c) ||
 	    !receive(c->socket, &h, sizeof h))
 		return false;
 	c->is_bloated = h.is_bloated;
@@ -610,8 +637,9 @@ call(struct arena *a, sandbox_fn *fn, struct limits limits, struct str request,
 		*reply = run(a, fn, request);
 		return NULL;
 	}
-	for (int attempt = 0;
-	     attempt < 2 && !is_limit(ended_by) && has_child(c); attempt++) {
+	for (int attempt = 0; attempt < 2 && !is_limit(ended_by) &&
+			      !is_abandoned() && has_child(c);
+	     attempt++) {
 		if (exchange(c, a, fn, limits, request, reply)) {
 			if (c->is_bloated)
 				(void)end_child(c);
@@ -619,6 +647,9 @@ call(struct arena *a, sandbox_fn *fn, struct limits limits, struct str request,
 		}
 		ended_by = end_child(c);
 	}
+	if (is_abandoned())
+		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "the result is no longer needed");
 	return death_error(a, ended_by, limits);
 }
 

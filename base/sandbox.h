@@ -5,6 +5,8 @@
 #ifndef BASE_SANDBOX_H
 #define BASE_SANDBOX_H
 
+#include <stdatomic.h>
+
 #include "base/buf.h"
 #include "base/err.h"
 
@@ -26,6 +28,9 @@ struct err *sandbox_call_stretched(struct arena *a, sandbox_fn *fn,
  * after a fraction of a second. */
 struct err *sandbox_call_brief(struct arena *a, sandbox_fn *fn,
     struct str request, struct str *reply) MUST_USE;
+/* Until this is called again, those three calls of this thread fail with 55000
+ * soon after another thread has set *flag, which may be NULL. */
+void sandbox_abandon_on(const atomic_bool *flag);
 /* For a long call into a library that cannot poll. The caller polls its guard
  * meanwhile, and the child is killed if the region is abandoned. The sandbox's
  * limits do not apply. Fails with 53200 if no child can be started. If the

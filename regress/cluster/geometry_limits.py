@@ -80,6 +80,21 @@ def a_cancel_ends_the_call_within_a_second():
 
 
 @claim
+def a_cancelled_index_build_delays_no_other():
+    # The row takes about a minute, since no vertex is much farther than the others.
+    ring = """(select ST_MakeLine(ST_Point({0} * cos(i), {0} * sin(i)) order by i)
+        from generate_series(1, 60000) i)"""
+    cluster.query(f"create table rings as select {ring.format(1)} a, {ring.format(50)} b")
+    running = start("create index on rings (ST_MaxDistance(a, b))")
+    wait_for(lambda: all(computing([n]) for n in cluster.nodes), 20, "the replicas compute")
+    running.cancel()
+    equal(finish(running), "57014")
+    all_is_quiet()
+    cluster.query("create index on rings using gist (a)")
+    cluster.query("drop table rings")
+
+
+@claim
 def other_sessions_are_served_meanwhile():
     # There are more of them than the gateway has threads.
     others = [cluster.connect().cursor() for _ in range(20)]

@@ -61,6 +61,7 @@ struct st_seen {
 	/* A pass goes over the slots once, and then finishes the round. */
 	bool in_pass, only_led;
 	uint32_t next_slot;
+	atomic_bool dropped; /* during the current page */
 };
 
 /* Their rounds end with the node's arena. */
@@ -83,9 +84,28 @@ st_fill_init(struct st_node *n)
 	cond_init(&n->fill.done, n->world);
 }
 
+/* A node runs one page at a time, and one row may take a minute. So the page of
+ * a dropped index must end, or all other backfills would wait for it. */
+static void
+abandon_dropped(struct st_node *n)
+{
+	const struct cl_object *o;
+	size_t at = 0;
+
+	while (map_count(n->fill.seen) &&
+	       (o = cl_catalog_next_change(n->catalog.snap, CL_INDEX,
+		    n->fill.surveyed_version, &at))) {
+		struct st_seen *s = map_get(n->fill.seen, MAP_KEY(&o->id));
+
+		if (s && o->deleted)
+			s->dropped = true;
+	}
+}
+
 void
 st_fill_wake(struct st_node *n)
 {
+	abandon_dropped(n);
 	st_residents_wake(n, ST_LOCAL_BACKFILL);
 	st_residents_wake(n, ST_ENTRY_BACKFILL);
 }
@@ -317,12 +337,13 @@ run_computed(struct st_group *g, uint64_t lane, struct st_fill_slice *s,
 		    n->engine, lane, ENGINE_WRITE, st_fill_slice_job, s);
 	s->known = map_new(s->arena);
 	s->rows_max = seen->slice_rows;
+	s->dropped = &seen->dropped;
 	engine_run_slow(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
 	    st_fill_look_ahead_job, s);
 	if (!s->part)
 		size_slices(seen, world_mono_us(n->world) - begun_us);
-	if (!st_gid_eq(g->gid, s->gid) || !st_catalog_is_member(n, s->gid) ||
-	    !may_fill(g, s->index))
+	if (seen->dropped || !st_gid_eq(g->gid, s->gid) ||
+	    !st_catalog_is_member(n, s->gid) || !may_fill(g, s->index))
 		return ENGINE_ABORT;
 	s->catalog = st_catalog_pin(n, s->arena);
 	return engine_run_slow(
@@ -622,8 +643,9 @@ read_page(const struct step *t, uint32_t rows)
 {
 	struct st_fill_sort *r = t->seen->round;
 
-	st_fill_sort_read(
-	    t->node, r, st_index_is_computed(t->def) ? SLICE_ROWS : rows);
+	st_fill_sort_read(t->node, r,
+	    st_index_is_computed(t->def) ? SLICE_ROWS : rows,
+	    &t->seen->dropped);
 	for (const struct st_fill_part *p = r->parts; p < r->parts + r->n;
 	     p++) {
 		metric_add(M_NODE_INDEX_ROWS, p->read);
@@ -809,6 +831,7 @@ plan(struct st_task_page *p)
 	if (!t->placement || !t->placement->n_slots)
 		return ST_UNIT_IDLE;
 	t->seen = seen_of(n, index, t->placement->n_slots);
+	t->seen->dropped = false;
 	if (p->begins_turn || !t->seen->in_pass ||
 	    t->seen->slots_version != slots_version)
 		begin_pass(t, slots_version);

@@ -1,6 +1,7 @@
 #include "storage/index/fill_slice.h"
 
 #include "base/mutate.h"
+#include "base/sandbox.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/rows/chunks.h"
@@ -242,6 +243,7 @@ st_fill_look_ahead_job(struct kv *kv, void *arg)
 	if (s.r.state >= ST_INDEX_WHOLE || s.r.state == ST_INDEX_CLEAR)
 		return;
 	st_indexes_open(&x, s.arena, s.catalog, s.table, s.gid.slot);
+	sandbox_abandon_on(s.dropped);
 	for (uint32_t i = 0; i < x.n; i++) {
 		if (x.list[i].def->id != s.index)
 			continue;
@@ -253,4 +255,5 @@ st_fill_look_ahead_job(struct kv *kv, void *arg)
 			fill_some(kv, &s, &x, &x.list[i]);
 		st_indexes_flush(&x, kv);
 	}
+	sandbox_abandon_on(NULL);
 }

@@ -10,10 +10,11 @@ struct st_fill_slice {
 	const struct cl_catalog *catalog;
 	struct st_gid gid;
 	uint32_t table, index;
-	cl_stamp since;           /* the index's history starts here */
-	size_t bytes_max;         /* of rows: as many as a page of a resync */
-	struct st_index_record r; /* as it is afterwards */
-	struct map *known;        /* of struct st_index */
+	cl_stamp since;             /* the index's history starts here */
+	size_t bytes_max;           /* of rows: as many as a page of a resync */
+	struct st_index_record r;   /* as it is afterwards */
+	const atomic_bool *dropped; /* ends the look-ahead */
+	struct map *known;          /* of struct st_index */
 	/* With a part, the slice joins a sorted round or writes a window. */
 	struct st_fill_sort *round;
 	struct st_fill_part *part;

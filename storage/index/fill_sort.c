@@ -4,6 +4,7 @@
 
 #include <endian.h>
 
+#include "base/sandbox.h"
 #include "cluster/row.h"
 #include "expr/index_cover.h"
 #include "storage/rows/chunks.h"
@@ -109,6 +110,7 @@ struct page {
 	struct st_fill_part **by_group;
 	uint32_t rows_max;
 	size_t bytes_max;
+	const atomic_bool *dropped;
 
 	struct st_indexes indexes;
 	struct st_index *index;
@@ -313,7 +315,9 @@ read_job(struct kv *kv, void *arg)
 		p->derived = NEW_N(p->arena, struct st_derived, p->rows_max);
 	}
 	read_rows(kv, p);
+	sandbox_abandon_on(p->dropped);
 	derive_waiting(p);
+	sandbox_abandon_on(NULL);
 }
 
 /* ---- reading, on the loop ---- */
@@ -386,14 +390,16 @@ end_page(const struct page *p)
 }
 
 void
-st_fill_sort_read(struct st_node *n, struct st_fill_sort *s, uint32_t rows)
+st_fill_sort_read(struct st_node *n, struct st_fill_sort *s, uint32_t rows,
+    const atomic_bool *dropped)
 {
 	struct st_scratch *scratch = st_scratch_new(n, "sorted backfill");
 	struct page p = {.arena = scratch->arena,
 	    .catalog = st_catalog_pin(n, scratch->arena),
 	    .sort = s,
 	    .rows_max = rows,
-	    .bytes_max = n->conf.resync_page};
+	    .bytes_max = n->conf.resync_page,
+	    .dropped = dropped};
 
 	/* The sandbox limits the postings of a row. */
 	if (s->inverted)

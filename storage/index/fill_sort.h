@@ -6,6 +6,8 @@
 #ifndef STORAGE_INDEX_FILL_SORT_H
 #define STORAGE_INDEX_FILL_SORT_H
 
+#include <stdatomic.h>
+
 #include "storage/index/sorting.h"
 #include "storage/rows/index.h"
 
@@ -72,9 +74,9 @@ struct st_fill_part *st_fill_sort_find(struct st_fill_sort *s, uint32_t group);
 struct st_fill_part *st_fill_sort_join(
     struct st_fill_sort *s, const struct cl_catalog *c, struct st_gid gid);
 
-/* In a fiber: reads up to `rows` rows. */
-void st_fill_sort_read(
-    struct st_node *n, struct st_fill_sort *s, uint32_t rows);
+/* In a fiber: reads up to `rows` rows. Setting *dropped stops a costly one. */
+void st_fill_sort_read(struct st_node *n, struct st_fill_sort *s, uint32_t rows,
+    const atomic_bool *dropped);
 /* In a fiber: gives each part up to `rows` entries, in the root `a`. */
 void st_fill_sort_window(
     struct st_node *n, struct st_fill_sort *s, struct arena *a, uint32_t rows);

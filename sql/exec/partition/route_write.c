@@ -324,12 +324,13 @@ write_groups(const struct groups *gs, bool last, bool *complete)
 
 /* Outside a block a delete is verified only by the commit. Without the lock,
  * the insert could meet the row that a concurrent move has made of this one.
- * stale[i] is set if the row of edit i has changed since it was read. */
+ * stale[i] is set if the row of edit i has changed since it was read. A key
+ * that has passed to another row does not stay locked. */
 static struct err *
 lock_moving(const struct groups *gs, struct sql_edit *const *es, uint32_t n,
     bool *stale)
 {
-	const struct sql_get_req req = {.table = gs->root,
+	struct sql_get_req req = {.table = gs->root,
 	    .fresh = true,
 	    .untouched = n && !es[0]->cascaded,
 	    .lock.strength = SQL_ROW_UPDATE,
@@ -337,16 +338,21 @@ lock_moving(const struct groups *gs, struct sql_edit *const *es, uint32_t n,
 	struct sql_row *rows;
 	struct str *keys = NULL;
 	uint32_t k = 0, cap = 0;
-	bool *found;
+	bool *found, versioned = req.untouched && !gs->x->src->repeatable;
 
 	for (uint32_t i = 0; i < n; i++)
 		if (sql_edit_changes_key(es[i])) {
 			keys =
 			    arena_more(gs->arena, keys, k, &cap, sizeof *keys);
 			keys[k++] = es[i]->key;
+			versioned = versioned && es[i]->stamp;
+			req.lock.read =
+			    cl_stamp_max(req.lock.read, es[i]->stamp);
 		}
 	if (!k)
 		return NULL;
+	if (!versioned)
+		req.lock.read = 0;
 	rows = NEW_N(gs->arena, struct sql_row, k);
 	found = NEW_N(gs->arena, bool, k);
 	TRY(sql_get_rows(gs->x, gs->arena, &req, keys, k, rows, found));

@@ -360,6 +360,12 @@ gw_uses_end_transaction(struct gw_uses *u)
 		if (*ended < u->ops->seen)
 			*ended = u->ops->seen;
 	}
+	gw_uses_discard(u);
+}
+
+void
+gw_uses_discard(struct gw_uses *u)
+{
 	if (u->index)
 		arena_free(u->index_arena);
 	u->index = NULL;

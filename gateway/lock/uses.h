@@ -92,6 +92,9 @@ void gw_uses_withdraw(struct gw_uses *u);
 /* The outermost statement has ended. */
 void gw_uses_end_statement(struct gw_uses *u);
 void gw_uses_end_transaction(struct gw_uses *u);
+/* The same for a block that has failed. It has no place in the serial order, so
+ * no record of its uses remains. */
+void gw_uses_discard(struct gw_uses *u);
 /* The outcome of the transaction's commit is unknown, and so is its time. */
 void gw_uses_doubt_commit(struct gw_uses *u);
 /* Savepoints have rising numbers. Going back ends the uses since that one. */

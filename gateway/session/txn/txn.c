@@ -65,7 +65,7 @@ unlock_failed(struct gw_session *s)
 		unlock_since(s, sp);
 		return;
 	}
-	gw_uses_end_transaction(s->relations);
+	gw_uses_discard(s->relations);
 	gw_pending_abort(s->pending);
 	gw_rowlocks_end(s->locks);
 	s->locks = NULL;

@@ -337,6 +337,8 @@ await_row(struct gw_awaited *w, struct gw_transact *c)
 		c->patience = GW_WAITS_NEVER;
 	violates = c->gave_up || (!c->slice && gw_rowlocks_parent_missing(
 						   s, w->arena, c->held));
+	if (!violates && c->is_doomed && !c->slice)
+		violates = c->is_doomed(c->arg, w->arena, c->held);
 	c->err = violates || c->slice ? NULL
 				      : gw_awaited_find_duplicate(w, c->held,
 					    c->parts, c->n_parts, &violates);

@@ -44,7 +44,11 @@ struct gw_transact {
 	/* If set, returns parts, first and look for one slice after another. */
 	struct err *(*slice)(
 	    void *arg, bool first, struct gw_transact *out, bool *more);
-	void *arg;       /* of these three */
+	/* If set, precedes a wait, and returns whether a precondition is false
+	 * whatever the holder does. */
+	bool (*is_doomed)(
+	    void *arg, struct arena *a, const struct cl_proposed *held);
+	void *arg;       /* of these four */
 	size_t looks_at; /* by all these, in bytes or what takes as long */
 	cl_stamp age;    /* when its transaction began, or 0: now */
 	bool last;       /* its transaction needs no row locks after it */

@@ -934,6 +934,7 @@ gw_commit_statement(
 		return NULL;
 	t = gw_commit_transact(s, a, c, NULL);
 	t.patience = c->patience;
+	t.is_doomed = gw_exclusion_is_doomed;
 	carry_out(s, a, c, &t);
 	if (t.gave_up) {
 		(void)gw_rowlocks_of(s);

@@ -411,22 +411,62 @@ collect_ev(void *arg, const struct gw_row_change *c)
 	return true;
 }
 
+static struct committed
+committed_of(struct arena *a, const struct gw_commit *c)
+{
+	return (struct committed){c->stmt, c->rows,
+	    .owners = {
+		.src = gw_source_new(a, c->stmt), .arena = a, .env = c->env}};
+}
+
+/* An error recurs in the wait that follows. */
+bool
+gw_exclusion_is_doomed(
+    void *commit, struct arena *a, const struct cl_proposed *held)
+{
+	const struct gw_commit *c = commit;
+	struct cur key = cur_of(held->rows->key);
+	uint32_t table = cur_be32(&key);
+	const struct cl_table *t = cl_catalog_table(c->stmt->catalog, table);
+	const struct gw_row_change *entry = NULL;
+	struct str own = STR("");
+	struct committed x;
+	struct sql_row row;
+	bool found = false;
+	const struct gw_conflicts one = {.entries = t,
+	    .keys = &own,
+	    .n = 1,
+	    .arg = &x,
+	    .rows = &row,
+	    .found = &found};
+
+	if (!t || !ex_is_exclusion(t) || !c->stmt->alone)
+		return false;
+	x = committed_of(a, c);
+	x.owners.table = t;
+	for (unsigned i = 0; i < PASSED_MAX && !found; i++) {
+		entry = gw_overlay_from(c->rows, table, own, i > 0);
+		if (!entry)
+			return false;
+		own = entry->key;
+		if (entry->value.len && find_lasting_ev(&one, 0))
+			return false;
+	}
+	return found;
+}
+
 /* A conflict of an arbiter ends the search, because ON CONFLICT has to decide
  * again. */
 static struct err *
 diagnose(struct arena *a, const struct gw_commit *commit, struct diagnosis *d)
 {
 	struct arena *own = arena_new(a, "diagnosis");
-	const struct committed x = {commit->stmt, commit->rows,
-	    .owners = {.src = gw_source_new(own, commit->stmt),
-		.arena = own,
-		.env = commit->env}};
 	const struct gw_conflicts c = {d->changes[0]->table->t, d->keys, d->n,
 	    commit->stmt->alone ? CL_CONFLICTS_WAIT : CL_CONFLICTS_READ,
 	    .rows = NEW_N(own, struct sql_row, d->n),
 	    .found = NEW_N(own, bool, d->n)};
 
-	TRY(search_committed(x, c));
+	TRY(search_committed(committed_of(own, commit), c));
 	for (size_t i = 0; i < d->n; i++) {
 		if (c.found[i] && d->changes[i]->cond == GW_IF_STILL_ABSENT) {
 			d->first = NULL;

@@ -32,6 +32,10 @@ struct err *gw_exclusion_outdated(struct gw_overlay_source *os, struct arena *a,
 /* Replaces the preconditions of a part's new entries by CL_COND_EXCLUDES. */
 void gw_exclusion_conditions(
     struct arena *a, struct gw_overlay_view v, struct gw_commit_part *p);
+/* For gw_transact.is_doomed: whether the held row is a claim, and a new entry
+ * conflicts with a row that has no writer. */
+bool gw_exclusion_is_doomed(
+    void *commit, struct arena *a, const struct cl_proposed *held);
 /* After a precondition failure: returns 23P01 if an entry conflicts and a retry
  * would not help, the error of a wait, or else NULL. Sets c->moved if a
  * conflict has ended during a wait. */

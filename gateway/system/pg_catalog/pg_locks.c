@@ -4,6 +4,7 @@
 #include "cluster/oid.h"
 #include "expr/array/array.h"
 #include "expr/datetime/datetime.h"
+#include "gateway/lock/uses.h"
 #include "gateway/session/context.h"
 #include "gateway/system/relation.h"
 #include "gateway/system/skaidb/facts.h"
@@ -74,6 +75,35 @@ select_shown(
 	all->n = n;
 }
 
+/* A schema change names the users that it found when it last asked. This drops
+ * those that have no lock or use any more, and so needs the whole list. */
+static void
+drop_ended_users(struct gw_lock_list *all, uint32_t first_use)
+{
+	struct map *holders = map_new(all->arena);
+
+	for (uint32_t i = 0; i < all->n; i++)
+		if (all->items[i].granted)
+			map_put(holders, MAP_KEY(&all->items[i].pid), holders);
+	for (uint32_t i = first_use; i < all->n; i++) {
+		struct cl_lock_info *l = &all->items[i];
+		struct cur c = cur_of(l->blockers);
+		struct buf open;
+
+		if (l->granted || (l->mode != GW_USER_WAIT_MODE &&
+				      l->mode != GW_CHANGE_WAIT_MODE))
+			continue;
+		buf_init(&open, all->arena);
+		for (size_t left = l->blockers.len / 4; left > 0; left--) {
+			uint32_t pid = cur_be32(&c);
+
+			if (map_get(holders, MAP_KEY(&pid)))
+				buf_be32(&open, pid);
+		}
+		l->blockers = buf_view(&open);
+	}
+}
+
 static int
 compare(const void *x, const void *y)
 {
@@ -107,6 +137,8 @@ collect(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 	first_use = out->n;
 	gw_stmt_progress(gw_session_stmt(s));
 	gw_lock_list_workers(out, gw_facts_deadline(gw_session_stmt(s)));
+	if (!only_waits)
+		drop_ended_users(out, first_use);
 	select_shown(out, c, first_use);
 	TRY(gw_stmt_check(gw_session_stmt(s), a));
 	if (out->n)
@@ -225,6 +257,17 @@ add_pids(struct arena *a, struct pids *pids, struct str packed)
 	}
 }
 
+static bool
+may_await_users(const struct gw_lock_list *waits, int64_t pid)
+{
+	for (uint32_t i = 0; i < waits->n; i++)
+		if ((int32_t)waits->items[i].pid == pid &&
+		    waits->items[i].kind == CL_LOCK_ON_TABLE &&
+		    waits->items[i].mode == CL_ACCESS_EXCLUSIVE)
+			return true;
+	return false;
+}
+
 BODY(blocking_pids)
 {
 	struct pids pids = {.items = NULL};
@@ -234,8 +277,12 @@ BODY(blocking_pids)
 	UNUSED(n);
 	TRY(gw_caller_of(ctx, &call));
 	TRY(collect(call.session, ctx->arena, call.catalog, true, &all));
+	if (may_await_users(&all, args[0].u.i))
+		TRY(collect(
+		    call.session, ctx->arena, call.catalog, false, &all));
 	for (uint32_t i = 0; i < all.n; i++)
-		if ((int32_t)all.items[i].pid == args[0].u.i)
+		if ((int32_t)all.items[i].pid == args[0].u.i &&
+		    !all.items[i].granted)
 			add_pids(ctx->arena, &pids, all.items[i].blockers);
 	return ex_array_make(ctx->arena, EX_INT4, pids.items, pids.n, out);
 }

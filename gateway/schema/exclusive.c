@@ -141,6 +141,31 @@ add_table(
 		exclude_table(x, was->id);
 }
 
+static bool
+is_key_dropped(const struct search *x, const struct cl_foreign *was)
+{
+	const struct cl_table *t =
+	    cl_catalog_table(x->change->base, was->table);
+	const struct cl_foreign *f;
+
+	t = t ? cl_table_by_oid(x->outcome, cl_table_oid(t)) : NULL;
+	for (size_t at = 0; t && (f = cl_foreign_of(x->outcome, t->id, &at));)
+		if (cl_foreign_oid(f) == cl_foreign_oid(was))
+			return false;
+	return true;
+}
+
+/* A dropped key holds its parent too. A block that has read the parent could go
+ * on to wait for that hold, and so deadlock with the change. A rewrite only
+ * gives the key a new id, and the key of a partition holds no parent. */
+static void
+add_deleted_key(struct search *x, const struct cl_foreign *was)
+{
+	exclude_table(x, was->table);
+	if (!was->inherited_from && is_key_dropped(x, was))
+		exclude_table(x, was->parent);
+}
+
 static void
 add_claim(struct search *x, const struct gw_claim *c)
 {
@@ -166,7 +191,7 @@ add_claim(struct search *x, const struct gw_claim *c)
 	else if (is->kind == CL_TRIGGER)
 		exclude(x, was->u.trigger.relation, GW_RULE_ALTERS);
 	else if (is->kind == CL_FOREIGN)
-		exclude_table(x, was->u.foreign.table);
+		add_deleted_key(x, &was->u.foreign);
 	else if (is->kind == CL_INDEX && was->u.index.state == CL_INDEX_PUBLIC)
 		exclude_table(x, was->u.index.table);
 }

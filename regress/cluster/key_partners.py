@@ -56,6 +56,21 @@ def a_rewrite_of_a_child_waits_for_transactions_that_need_its_rows():
 
 
 @claim
+def a_dropped_key_waits_for_readers_of_the_parent_only_above_level_11():
+    for change in "drop table child", "alter table child drop constraint fk":
+        owner, reader = fresh(), Session()
+        reader.cur.execute("begin; table other")
+        equal(owner.run("truncate child; alter table child alter v type bigint"), None)
+        equal(owner.run("begin; set local skaidb.compatibility_level = 11;"
+                        + change + "; rollback"), None)
+        done = owner.blocked(change, reader)
+        equal(reader.run("select from other for update; commit"), None)
+        equal(reader.run("select %d = any (pg_blocking_pids(%d))"
+                         % (reader.pid, owner.pid)), [(False,)])
+        equal(done.result(), None)
+
+
+@claim
 def a_cascade_in_batches_waits_before_its_first_one():
     owner, deleter = fresh(), Session("set skaidb.statement_atomicity = off")
     owner.cur.execute("""

@@ -22,6 +22,7 @@ CONFLICTS = ("40001", "40P01", "55P03", "72000")
 DEFERRED = "set constraints all immediate"
 OWN_DEADLOCK = "a deadlock that only PostgreSQL has"
 REWRITE = re.compile(r"alter table .*( type |random\(\))")
+REFERENCE = re.compile(r"update \w+ set (item|shelf) = (\d+) ")
 ORDER = re.compile(r"order by (\w+(?: desc)?)")
 
 # `starts` has pairs of an event's tick and the later tick at which it is sent instead.
@@ -154,14 +155,27 @@ class Replay:
             self.undefined = "a row that PostgreSQL awaits despite SKIP LOCKED"
         elif got.error and "moved to another partition" in got.error[1]:
             self.undefined = "a row that PostgreSQL cannot follow to its new partition"
-        elif failure(got) == "23503" and not event.error and self.misses_rewrite(event):
+        elif failure(got) == "23503" and self.misses(event, REWRITE):
             self.undefined = "a parent that a rewrite hides from PostgreSQL's snapshot"
+        elif failure(got) == "40001" and self.has_two_parents(event):
+            self.undefined = "a parent of which PostgreSQL may lock either version"
         self.stop(event, got)
 
-    def misses_rewrite(self, event):
-        """Whether another transaction has rewritten a table during the event's."""
-        return event.level != "read committed" and any(
-            REWRITE.search(e.sql) and e.block is not event.block
+    def has_two_parents(self, event):
+        """Whether the event refers to a key that its block has reused. PostgreSQL
+        locks the row that comes first in the heap, and fails if that is the old one."""
+        if not (key := REFERENCE.match(event.sql)):
+            return False
+        insert = re.compile(rf"insert into {key[1]} values (.*, )?\({key[2]}, .*")
+        return self.misses(event, reads.FREES_KEY) and any(
+            insert.search(e.sql) and e.tick < event.tick and not e.error
+            and "INSERT 0 0" not in e.answer.tags for e in event.block)
+
+    def misses(self, event, change):
+        """Whether the event has succeeded, although another transaction has made such
+        a change during its own."""
+        return not event.error and event.level != "read committed" and any(
+            change.search(e.sql) and e.block is not event.block
             and event.block[0].tick < e.block[-1].ended <= event.ended
             for e in self.history.events if e.session != PROBE)
 

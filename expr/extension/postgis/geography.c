@@ -43,6 +43,12 @@ bring_into_range(struct geo *leaf, void *arg)
 	}
 }
 
+void
+ex_geo_bring_into_range(struct geo *g)
+{
+	ex_geo_each_leaf(g, bring_into_range, NULL);
+}
+
 static struct err *
 check_kinds(struct arena *a, const struct geo *g)
 {
@@ -59,7 +65,7 @@ check_kinds(struct arena *a, const struct geo *g)
  * that leaves its frame is of no use. */
 struct extent {
 	double west[2], east[2], south, north;
-	bool unbounded;
+	bool unbounded, has_antipodes;
 };
 
 static void
@@ -80,10 +86,10 @@ include_bulge(struct extent *e, struct geo_vector p, struct geo_vector q)
 {
 	struct geo_vector normal = ex_geo_edge_normal(p, q);
 	double from = ex_geo_outer(normal, p).z, to = ex_geo_outer(normal, q).z;
-	double top;
+	double from_antipode = ex_geo_norm(ex_geo_add_scaled(p, 1, q)), top;
 
-	if (ex_geo_norm(ex_geo_add_scaled(p, 1, q)) < NEARLY_ANTIPODAL)
-		e->unbounded = true;
+	e->unbounded |= from_antipode < NEARLY_ANTIPODAL;
+	e->has_antipodes |= from_antipode <= GEO_SPHERE_TOLERANCE;
 	if (!(from * to < 0))
 		return;
 	top = atan2(hypot(normal.x, normal.y), fabs(normal.z)) / GEO_DEGREE;
@@ -142,13 +148,14 @@ widen_by_angle(struct geo_box box, double angle)
 }
 
 static struct geo_box
-box_of(struct geo *g)
+box_of(struct geo *g, bool *has_antipodes)
 {
-	struct extent e = {
-	    {INFINITY, INFINITY}, {-INFINITY, -INFINITY}, 90, -90, false};
+	struct extent e = {{INFINITY, INFINITY}, {-INFINITY, -INFINITY}, 90,
+	    -90, false, false};
 	struct geo_box box = whole_globe;
 
 	ex_geo_each_leaf(g, include_leaf, &e);
+	*has_antipodes = e.has_antipodes;
 	if (e.unbounded)
 		return whole_globe;
 	if (e.east[0] <= 180) {
@@ -180,15 +187,24 @@ struct err *
 ex_geo_make_geography(struct arena *a, struct geo *g, struct val *out)
 {
 	struct geo_box box;
+	bool has_antipodes;
 
 	TRY(check_kinds(a, g));
 	if (g->srid == 0)
 		g->srid = GEO_SRID_WGS84;
 	TRY(ex_geo_need_geographic(a, g->srid));
-	ex_geo_each_leaf(g, bring_into_range, NULL);
+	ex_geo_bring_into_range(g);
 	if (g->kind == GEO_POINT || ex_geo_is_empty(g))
 		return ex_geo_encode_boxed(a, EX_GEOGRAPHY, g, NULL, out);
-	box = box_of(g);
+	box = box_of(g, &has_antipodes);
+	/* No edge between antipodes is the shortest, so the shape is unknown.
+	 * As in PostGIS, one such edge alone is allowed, since it has a length.
+	 */
+	if (has_antipodes && ex_geo_count_points(g) > 2)
+		return err_hint(
+		    GEO_INVALID(
+			a, "Antipodal (180 degrees long) edge detected!"),
+		    "Add a vertex between the ends of the edge.");
 	return ex_geo_encode_boxed(a, EX_GEOGRAPHY, g, &box, out);
 }
 

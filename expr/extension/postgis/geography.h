@@ -17,9 +17,11 @@
 
 /* Makes a value of the type geography, and changes g: the SRID 0 becomes 4326,
  * and the coordinates are brought into range. Fails with 22023 for curves and
- * surfaces, and for a system that is not longitude and latitude. */
+ * surfaces, for an edge between antipodes, and for a system that is not
+ * longitude and latitude. */
 struct err *ex_geo_make_geography(
     struct arena *a, struct geo *g, struct val *out) MUST_USE;
+void ex_geo_bring_into_range(struct geo *g);
 
 /* Returns a box with all places within `metres` of the given box, on the sphere
  * and on the ellipsoid of the system. Both boxes may cross the date line.

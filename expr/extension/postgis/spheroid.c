@@ -128,11 +128,12 @@ static struct err *
 measure_length(
     struct arena *a, const struct val *args, bool with_z, struct val *out)
 {
-	struct val v;
+	struct geo *g;
 
-	TRY(as_geography(a, args[0], "ST_LengthSpheroid", &v));
-	ex_set_double(out, ex_geo_geodesic_length(ellipsoid_of(args[1]),
-			       ex_geo_decode(a, v), with_z));
+	TRY(ex_geo_decode_linear(a, args[0], "ST_LengthSpheroid", &g));
+	ex_geo_bring_into_range(g);
+	ex_set_double(
+	    out, ex_geo_geodesic_length(ellipsoid_of(args[1]), g, with_z));
 	return NULL;
 }
 

@@ -76,7 +76,7 @@ read_kind(const struct ex_ctx *ctx, const struct val *args, uint32_t n,
 		if (out->type == EX_GEOMETRY)
 			TRY(ex_geo_check_counts(ctx->arena, g));
 	}
-	if (wanted && (g->kind != wanted || (g->has_m && !g->has_z)))
+	if (wanted && g->kind != wanted)
 		return NULL;
 	if (n > 1)
 		g->srid = ex_geo_clamp_srid(args[1].u.i);

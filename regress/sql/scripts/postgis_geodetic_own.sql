@@ -56,4 +56,9 @@ select ST_AsText(ST_Centroid(holed), 3), ST_Covers(holed, holed), ST_Covers(hole
 from (select 'POLYGON((0 0,10 0,10 10,0 10,0 0),(1 1,4 1,4 4,1 4,1 1))'::geography holed,
     'POLYGON((0 0,10 0,10 10,0 10,0 0))'::geography whole) s;
 
+-- An edge between antipodes has a length, but no course.
+select state($$'POLYGON((-180 -90,180 -90,180 90,-180 90,-180 -90))'::geography$$), state($$'LINESTRING(1 1,10 20,-170 -20)'::geography$$),
+    round(ST_Length('LINESTRING(0 0,180 0)'::geography)), round(ST_LengthSpheroid('LINESTRING(0 0,180 0,0 0)', 'SPHEROID["x",1000,0]'));
+select ST_AsText(ST_PointFromText('POINT M (1 2 3)')), ST_PointFromText('LINESTRING M (1 2 3,4 5 6)');
+
 select 'SPHEROID["WGS 84",6378137,298.257223563]'::spheroid, ST_Length2DSpheroid('LINESTRING(0 0 0,0 0 5)', 'SPHEROID["x",1000,0]');

@@ -13,7 +13,11 @@ static const char *const readers[] = {"postgis.st_geomfromewkt",
     "postgis.st_geomfromtwkb", "postgis.st_linefromencodedpolyline",
     "postgis.st_geomfromgeohash", "postgis.st_geomfromgml",
     "postgis.st_geomfromkml", "postgis.box2d_in", "postgis.box3d_in"};
-#define FORMS (STORED_FORMS + sizeof readers / sizeof *readers)
+enum {
+	SPHEROID_TEXT = STORED_FORMS + sizeof readers / sizeof *readers,
+	SPHEROID_BINARY,
+	FORMS
+};
 
 /* KML is left out, because it may call PROJ. */
 static const char *const writers[] = {"postgis.st_astext", "postgis.st_asewkt",
@@ -79,6 +83,11 @@ read_value(const struct input *in, struct val *v)
 {
 	struct cur c = cur_of(in->bytes);
 
+	if (in->form == SPHEROID_TEXT)
+		return !ex_in(
+		    in->arena, &ex_env_default, EX_SPHEROID, -1, in->bytes, v);
+	if (in->form == SPHEROID_BINARY)
+		return !ex_recv(in->arena, EX_SPHEROID, -1, in->bytes, v);
 	if (in->form >= STORED_FORMS)
 		return call(in->arena, readers[in->form - STORED_FORMS],
 		    val_str(EX_TEXT, in->bytes), v);

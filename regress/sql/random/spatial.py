@@ -8,16 +8,19 @@ import random
 import re
 import sys
 import time
+from pathlib import Path
 
 import psycopg2
 
-from geo import answers, calls
+from geo import answers, calls, shapes
 from geo.answers import Answer
 from geo.rules import Rules
 
 DATABASE = "spatial_tester"
 RESTART_SECONDS = 60
-MISSING = "42883"
+MISSING, SYNTAX = "42883", "22P02"
+NAMES = "abcdefghijklm"  # of the arguments in a condition
+CONDITIONS = Path(__file__).parent / "geo" / "conditions.sql"
 
 
 class Server:
@@ -55,12 +58,33 @@ class Server:
             self.cursor = self.connect(DATABASE)
             return Answer(None, "lost", "the connection was lost")
 
-    def same_points(self, x, y):
+    def has(self, f):
+        """Without this test, a cast could lead to the function for another type."""
+        return not f.types or self.ask(
+            f"select 1 from pg_proc where proname = '{f.name}' "
+            f"and proargtypes[0] = '{f.types[0]}'::regtype").rows
+
+    def holds(self, condition, f, call, ours, theirs):
+        """Evaluates the condition of a rule, with the names that README.md lists."""
+        def value(answer):
+            values = [self.cursor.mogrify(f"%s::text::{f.result}", [row]).decode()
+                      for row in answer.rows or [None]]
+            if f.returns_set and f.result == "geometry":
+                return f"array[{', '.join(values)}]"
+            return values[0] if f.result != "record" else "null"
+
+        arguments = call.arguments + [
+            f"null::{name}" for name in f.types[len(call.arguments):]]
+        again = f"({shapes.pruned(call.sql)})::{f.result}"
+        again = again if "again" in condition else "null"
+        condition = condition.replace("called(", f"{f.name}(")
         return self.ask(
-            "select ST_SRID(x) = ST_SRID(y) and ST_Dimension(x) = ST_Dimension(y) and "
-            "(ST_IsEmpty(x) and ST_IsEmpty(y) or ST_HausdorffDistance(x, y) < 1e-7 and "
-            "abs(ST_Area(x) - ST_Area(y)) <= 1e-7 * (1 + ST_Area(x))) "
-            f"from (select '{x}'::geometry x, '{y}'::geometry y) v").rows == [True]
+            f"select {condition} from (select {value(ours)}, {value(theirs)}, {again}, "
+            f"{call.region[0]}, {call.region[1]}, {', '.join(arguments)} offset 0) "
+            f"v (ours, theirs, again, lon, lat, {', '.join(NAMES[:len(arguments)])})")
+
+    def same_points(self, x, y):
+        return self.ask(f"select same_points('{x}', '{y}')").rows == [True]
 
     def shown(self, answer):
         if answer.rows is None:
@@ -73,46 +97,86 @@ class Server:
 
 class Tester:
     def __init__(self, args):
-        self.args, self.rules = args, Rules()
+        self.args = args
         self.ours = Server(args.ours)
         self.theirs = self.ours if args.extreme else Server(args.theirs)
+        version = self.theirs.ask("select postgis_lib_version()").rows[0]
+        self.rules = Rules([int(number) for number in version.split(".")[:2]])
+        if not args.extreme:
+            self.theirs.cursor.execute(CONDITIONS.read_text("utf-8"))
+            for lon, lat, _ in shapes.REGIONS:
+                self.theirs.cursor.execute("call add_systems(%s, %s)", [lon, lat])
         self.counts = collections.Counter()
         self.findings = collections.defaultdict(list)
 
-    def judge(self, f, call):
-        """Returns false if PostGIS lacks the function."""
-        ours = theirs = self.ours.ask(call.sql)
-        if self.args.extreme:
-            kind = answers.fault_of_error(ours)
+    def judge(self, f, call, ours, theirs):
+        """Counts one call, and records a difference that no rule accepts."""
+        def holds(condition):
+            verdict = self.theirs.holds(condition, f, call._replace(
+                arguments=[*map(shapes.pruned, call.arguments)]), ours, theirs)
+            if verdict.rows is None:
+                notes.append(f"\n    condition: {verdict.message}")
+            return verdict.rows == [True]
+
+        self.counts["calls"] += 1
+        self.counts["errors"] += ours.rows is None
+        kind = answers.difference(call.sql, ours, theirs, f.result,
+                                  self.rules.tolerance(f.name), self.theirs.same_points)
+        if not kind:
+            return
+        notes = []
+        description = (f"{call.sql}\n    ours: {self.theirs.shown(ours)}\n"
+                       f"    theirs: {self.theirs.shown(theirs)}")
+        if self.rules.accepts(f.name, kind, description.replace("\n   ", ""), holds):
+            self.counts["accepted differences"] += 1
         else:
-            theirs = self.theirs.ask(call.sql)
-            if theirs.sqlstate == MISSING:
-                return False
-            if theirs.sqlstate in ("lost", "57014"):
-                self.counts["left unanswered by PostGIS"] += call.count
-                theirs = ours
-            kind = answers.difference(call.sql, ours, theirs, f.result,
-                                      self.rules.tolerance(f.name),
-                                      self.theirs.same_points)
-        self.counts["calls"] += call.count
-        self.counts["errors"] += call.count * (ours.rows is None)
-        if kind:
-            description = (f"{call.sql}\n    ours: {self.theirs.shown(ours)}\n"
-                           f"    theirs: {self.theirs.shown(theirs)}")
-            if self.rules.accepts(f.name, kind, description.replace("\n   ", "")):
-                self.counts["accepted differences"] += 1
-            else:
-                self.findings[calls.signature(f), kind].append(description)
+            self.findings[calls.signature(f), kind].append(description + "".join(notes))
+
+    def compare(self, f, call):
+        """Returns false if PostGIS lacks the function."""
+        ours, sql = self.ours.ask(call.sql), call.sql
+        if self.args.extreme:
+            self.counts["calls"] += len(ours.rows) if call.rows and ours.rows else 1
+            if kind := answers.fault_of_error(ours):
+                self.findings[calls.signature(f), kind].append(
+                    f"{call.sql}\n    ours: {ours.sqlstate} {ours.message}")
+            return True
+        if ours.sqlstate != SYNTAX and self.rules.of("prune", f.name):
+            sql = shapes.pruned(sql)
+        theirs = self.theirs.ask(sql)
+        if theirs.sqlstate == MISSING:
+            return False
+        in_order = not answers.fault_of_error(ours)
+        if theirs.sqlstate in ("lost", "57014") and in_order:
+            self.counts["statements that PostGIS did not survive"] += 1
+        elif not call.rows:
+            self.judge(f, call, ours, theirs)
+        elif ours.rows is not None and theirs.rows is not None:
+            for row, x, y in zip(call.rows, ours.rows, theirs.rows, strict=True):
+                self.judge(f, row, Answer([x], None, None), Answer([y], None, None))
+        elif ours.rows is None and theirs.rows is None and in_order:
+            self.judge(f, call, ours, theirs)
+        else:
+            self.compare_rows_alone(f, call, ours)
         return True
+
+    def compare_rows_alone(self, f, call, ours):
+        """If skaidb refuses a statement, it must also refuse one of its calls."""
+        errors = self.counts["errors"]
+        for row in call.rows:
+            self.compare(f, row)
+        if ours.rows is None and (errors == self.counts["errors"]
+                                  or answers.fault_of_error(ours) in ("crash", "slow")):
+            self.findings[calls.signature(f), "rows"].append(
+                f"{call.sql}\n    ours: {ours.sqlstate} {ours.message}")
 
     def test(self, f):
         r = random.Random(f"{self.args.seed} {calls.signature(f)}")
-        begun, known = self.counts["calls"], False
-        for attempt in range(self.args.calls):
-            known |= self.judge(f, calls.call(r, f, self.rules, self.args.extreme))
-            if self.counts["calls"] - begun >= self.args.calls:
-                break
-            if attempt == 20 and not known:
+        goal, known = self.counts["calls"] + self.args.calls, False
+        for attempt in range(2 * self.args.calls * bool(self.theirs.has(f))):
+            known |= self.compare(f, calls.call(
+                r, f, self.rules, goal - self.counts["calls"], self.args))
+            if self.counts["calls"] >= goal or attempt == 20 and not known:
                 break
         self.counts["functions" if known else "functions that PostGIS lacks"] += 1
 
@@ -146,7 +210,7 @@ def main():
                         default=os.environ.get("ORACLE_PORT", "5432"))
     parser.add_argument("--only", type=re.compile, default="", metavar="REGEX",
                         help="only functions with such a name, in lower case")
-    parser.add_argument("--calls", type=int, default=10, metavar="N",
+    parser.add_argument("--calls", type=int, default=4, metavar="N",
                         help="for each function")
     parser.add_argument("--extreme", action="store_true",
                         help="only skaidb, with NaN, infinite and huge arguments")

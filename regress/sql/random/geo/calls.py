@@ -2,18 +2,19 @@
 import re
 from collections import namedtuple
 
-from .shapes import NAMES, Shapes
+from .shapes import NAMES, Shapes, stock
 
-Function = namedtuple("Function", "name kind types names defaults result")
-# `count` is the number of calls that the statement makes.
-Call = namedtuple("Call", "sql count")
+Function = namedtuple("Function", "name kind types names defaults result returns_set")
+# `arguments` has the SQL of each one, and `region` is that of the shapes. If a
+# statement makes a call for each of its rows, `rows` has each call as a statement.
+Call = namedtuple("Call", "sql arguments region rows")
 
 CATALOG = """
 select proname::text, prokind::text,
        array(select (select typname::text from pg_type where oid = t)
              from unnest(proargtypes::oid[]) with ordinality a (t, i) order by i),
        proargnames, pronargdefaults,
-       (select typname::text from pg_type where oid = prorettype)
+       (select typname::text from pg_type where oid = prorettype), proretset
 from pg_proc p join pg_depend d on d.objid = p.oid and d.classid = 'pg_proc'::regclass
 join pg_extension e on e.oid = d.refobjid and e.extname = 'postgis'
 where d.deptype = 'e' order by 1, 3"""
@@ -31,7 +32,7 @@ EXTREME = {
     "int4": "2147483647 -2147483647 1000000 -1".split(),
     "text": ["''", "'POINT('", "repeat('GEOMETRYCOLLECTION(', 5000)"],
     "bytea": [r"'\x'", r"'\x0102000000ffffff7f'"]}
-ROWS = 5
+ROWS, AGGREGATED_ROWS = 24, 5
 
 
 class NoValues(Exception):
@@ -40,8 +41,8 @@ class NoValues(Exception):
 
 def functions(cursor):
     cursor.execute(CATALOG)
-    return [Function(name, kind, types, names or [], defaults, result)
-            for name, kind, types, names, defaults, result in cursor.fetchall()]
+    return [Function(name, kind, types, names or [], *rest)
+            for name, kind, types, names, *rest in cursor.fetchall()]
 
 
 def signature(f):
@@ -49,10 +50,8 @@ def signature(f):
 
 
 class Arguments:
-    def __init__(self, r, f, rules, extreme):
-        self.r, self.f, self.rules, self.extreme = r, f, rules, extreme
-        self.shapes = Shapes(r, "geography" in f.types or "_geography" in f.types
-                             or bool(rules.of("geodetic", f.name)), extreme)
+    def __init__(self, r, f, rules, shapes):
+        self.r, self.f, self.rules, self.shapes = r, f, rules, shapes
         self.type = "geometry"
 
     def placeholder(self, match):
@@ -87,7 +86,7 @@ class Arguments:
                                      self.type) or USUAL.get(self.type)
         if not choices:
             raise NoValues(self.type)
-        if self.extreme and r.random() < 0.3:
+        if self.shapes.extreme and r.random() < 0.3:
             choices = EXTREME.get(self.type, choices)
         text = "null" if r.random() < 0.01 else self.expand(r.choice(choices))
         if text.endswith("::" + self.type) or self.type.startswith(("any", "record")):
@@ -95,17 +94,39 @@ class Arguments:
         return f"({text})::{self.type}"
 
 
-def call(r, f, rules, extreme=False):
-    """An argument can come from rows, since calls keep state for the other ones."""
-    arguments = Arguments(r, f, rules, extreme)
+def single(f, texts, region):
+    return Call(f"select ({f.name}({', '.join(texts)}))::text", texts, region, [])
+
+
+def call(r, f, rules, most, args):
+    """A statement with at most so many calls. Shapes can come from rows, which costs
+    less, and tests the state that a call keeps for its constant arguments."""
+    geodetic = ("geography" in f.types or "_geography" in f.types
+                or bool(rules.of("geodetic", f.name)))
+    in_rows = f.kind != "f" or most > 2 and not f.returns_set and r.random() < 0.4
+    if in_rows and r.random() < 0.9 and not args.extreme:
+        shapes = stock(f"{args.seed} {r.randint(0, args.calls // 5)}", geodetic)
+        shapes.r = r
+    else:
+        shapes = Shapes(r, geodetic, args.extreme)
+    arguments, region = Arguments(r, f, rules, shapes), shapes.region
     texts = [arguments.draw(i) for i in range(len(f.types) - r.randint(0, f.defaults))]
     spatial = [i for i in range(len(texts)) if f.types[i] in ("geometry", "geography")]
-    if not spatial or f.kind == "f" and r.random() < 0.85:
-        return Call(f"select ({f.name}({', '.join(texts)}))::text", 1)
-    varied = r.choice(spatial)
-    rows = ", ".join(f"({i}, {arguments.draw(varied)})" for i in range(ROWS))
-    texts[varied] = "g"
+    if not in_rows or not texts or f.kind != "f" and not spatial:
+        return single(f, texts, region)
+    # One error would hide the answers of all rows, and other arguments often cause one.
+    varied = sorted(r.sample(spatial, r.randint(1, len(spatial)))) if spatial else [0]
+    rows = [[arguments.draw(i) if i in varied else text for i, text in enumerate(texts)]
+            for _ in range(min(most, ROWS) if f.kind == "f" else AGGREGATED_ROWS)]
+    values = ", ".join(f"({n}, {', '.join(row[i] for i in varied)})"
+                       for n, row in enumerate(rows))
+    outer = [f"g{i}" if i in varied else text for i, text in enumerate(texts)]
     tail = {"f": ")", "a": " order by i)", "w": ") over (order by i rows between "
             "unbounded preceding and unbounded following)"}[f.kind]
-    return Call(f"select ({f.name}({', '.join(texts)}{tail})::text "
-                f"from (values {rows}) v (i, g)", 1 if f.kind == "a" else ROWS)
+    sql = (f"select ({f.name}({', '.join(outer)}{tail})::text from (values {values}) "
+           f"v (i, {', '.join(outer[i] for i in varied)})")
+    if f.kind == "f":
+        return Call(sql, None, region, [single(f, row, region) for row in rows])
+    for i in varied:
+        texts[i] = f"array[{', '.join(row[i] for row in rows)}]"
+    return Call(sql, texts, region, [])

@@ -1,6 +1,9 @@
 """Random geometries as EWKT. Most lie on a small grid, so that they often touch, cross
 themselves and repeat points."""
+import functools
 import math
+import random
+import re
 
 LINEAR = ("point point point line line polygon polygon polygon multipoint multiline "
           "multipolygon collection").split()
@@ -17,6 +20,7 @@ EXTREMES = ("NaN", "1e308", "-1e308", "1e-320", "1e30", "-1e17", "0")
 # The centre and the step of the grid, in degrees.
 REGIONS = ((10, 50, 0.01), (10, 50, 1), (0, 0, 1), (180, -10, 2), (-70, -30, 5),
            (30, 84, 1))
+EMPTY = r"(?:[A-Z]+ (?:Z |M |ZM )?)?EMPTY"
 
 
 class Shapes:
@@ -29,25 +33,32 @@ class Shapes:
             [(0, 0, 1)] * 5 + [(10, 50, 0.01), (500000, 5500000, 100)])
         self.srid = 4326 if geodetic else r.choice([0, 0, 0, 4326, 3857])
         self.usual_dimensions = self.dimensions = self.draw_dimensions()
+        self.slope = None
+        # Without surprises, shapes have the kind and SRID that a function expects.
+        self.surprises = True
 
     def draw_dimensions(self):
         return self.r.choice([""] * 6 + ["Z", "Z", "M", "ZM"])
 
     def offset(self):
+        draw = self.r.random
         if self.on_grid:
-            return self.r.randint(-4, 4)
-        return round(self.r.uniform(-4, 4), self.r.choice([1, 3, 9]))
+            return int(draw() * 9) - 4
+        return round(draw() * 8 - 4, (1, 3, 9)[int(draw() * 3)])
 
     def vertex(self, dx=None, dy=None):
         x0, y0, step = self.region
-        x = round(x0 + step * (self.offset() if dx is None else dx), 11)
-        y = round(y0 + step * (self.offset() if dy is None else dy), 11)
+        dx, dy = (self.offset(), self.offset()) if dx is None else (dx, dy)
+        x, y = x0 + step * dx, y0 + step * dy
         if self.geodetic:
-            x, y = round(x - 360 if x > 180 else x, 11), min(y, 90)
-        numbers = [x, y, *(self.offset() for _ in self.dimensions)]
-        return " ".join(
-            self.r.choice(EXTREMES) if self.extreme and self.r.random() < 0.15
-            else repr(number).removesuffix(".0") for number in numbers)
+            x, y = x - 360 if x > 180 else x, min(y, 90)
+        numbers = [x, y, *[self.offset() for _ in self.dimensions]]
+        if self.slope and "Z" in self.dimensions:
+            numbers[2] = self.slope[0] + self.slope[1] * dx + self.slope[2] * dy
+        if self.extreme:
+            return " ".join(self.r.choice(EXTREMES) if self.r.random() < 0.15
+                            else repr(number) for number in numbers)
+        return " ".join(["%.13g" % number for number in numbers])
 
     def vertices(self, count):
         found = [self.vertex()]
@@ -127,15 +138,18 @@ class Shapes:
     def wkt(self, kind=None):
         """With a kind, one shape in ten still has another."""
         r = self.r
-        if not kind or r.random() < 0.1:
-            curved = not self.geodetic and r.random() < 0.05
+        if not kind or self.surprises and r.random() < 0.1:
+            curved = self.surprises and not self.geodetic and r.random() < 0.1
             kind = r.choice(CURVED if curved else LINEAR)
         self.dimensions = (self.usual_dimensions if r.random() < 0.9
                            else self.draw_dimensions())
+        is_flat = "Z" in self.dimensions and r.random() < 0.5
+        self.slope = is_flat and [self.offset() for _ in range(3)]
         return self.named(kind)
 
     def ewkt(self, kind=None):
-        srid = self.srid if self.geodetic or self.r.random() < 0.99 else 25832
+        is_foreign = self.surprises and not self.geodetic and self.r.random() < 0.01
+        srid = 25832 if is_foreign else self.srid
         return f"SRID={srid};" * bool(srid) + self.wkt(kind)
 
     def box(self, axes):
@@ -145,5 +159,35 @@ class Shapes:
         return listed(" ".join(map(str, corner)) for corner in zip(*sides))
 
 
+class Stock(Shapes):
+    """Making shapes is a large part of a call's cost, so all functions share these.
+    Each depends only on the seed, whichever function needs it first."""
+    SIZE = 100
+
+    def __init__(self, seed, geodetic):
+        super().__init__(random.Random(seed), geodetic)
+        self.seed, self.surprises, self.made = seed, False, {}
+
+    def wkt(self, kind=None):
+        key = kind, int(self.r.random() * self.SIZE)
+        if key not in self.made:
+            caller, self.r = self.r, random.Random(f"{self.seed} {key}")
+            self.made[key], self.r = super().wkt(kind), caller
+        return self.made[key]
+
+
+stock = functools.cache(Stock)
+
+
 def listed(items):
     return "(" + ",".join(items) + ")"
+
+
+def pruned(sql):
+    """The statement without the empty members of its shapes."""
+    before = None
+    while sql != before and "EMPTY" in sql:
+        before = sql
+        sql = re.sub(rf",{EMPTY}(?=[,)])|(?<=\(){EMPTY},", "", sql)
+        sql = re.sub(rf"\({EMPTY}\)", "EMPTY", sql)
+    return sql

@@ -120,9 +120,18 @@ ex_geo_gather(const struct ex_agg_ctx *c, struct geo_gathered *s, struct val v)
 struct gathered {
 	struct geo_gathered all;
 	double grid_size; /* of a union; 0 for full precision */
+	double distance;  /* within a cluster; that of the first row */
 };
 
-enum { COLLECT, MAKE_LINE, UNION, UNION_ON_GRID, POLYGONIZE };
+enum {
+	COLLECT,
+	MAKE_LINE,
+	UNION,
+	UNION_ON_GRID,
+	POLYGONIZE,
+	CLUSTER_INTERSECTING,
+	CLUSTER_WITHIN
+};
 
 AGG_ADD(gather)
 {
@@ -131,6 +140,8 @@ AGG_ADD(gather)
 	if (c->agg->variant == UNION_ON_GRID && !args[1].null &&
 	    args[1].u.d > 0)
 		s->grid_size = args[1].u.d;
+	if (c->agg->variant == CLUSTER_WITHIN && s->all.n == 0)
+		s->distance = args[1].null ? -1 : args[1].u.d;
 	return ex_geo_gather(c, &s->all, args[0]);
 }
 
@@ -146,6 +157,10 @@ AGG_FINISH(finish_gathered)
 		return ex_geo_make_line(a, s->all.values, s->all.n, out);
 	case POLYGONIZE:
 		return ex_geo_polygonize(a, s->all.values, s->all.n, out);
+	case CLUSTER_INTERSECTING:
+		return ex_geo_cluster(a, &s->all, NULL, out);
+	case CLUSTER_WITHIN:
+		return ex_geo_cluster(a, &s->all, &s->distance, out);
 	default:
 		return ex_geo_union_all(a, s->all.values, s->all.n,
 		    s->grid_size > 0 ? s->grid_size : -1, out);
@@ -169,6 +184,14 @@ const struct ex_agg ex_geo_aggregates[] = {
 	GEOMETRY),
     EX_PARTITIONWISE(2201905, "postgis.st_clusterdbscan", ex_geo_dbscan,
 	EX_INT4, GEOMETRY, FLOAT8, EX_INT4),
+    AGG(2201906, "postgis.st_clusterintersecting", gathering,
+	CLUSTER_INTERSECTING, GEOMETRY_ARRAY, GEOMETRY),
+    AGG(2201907, "postgis.st_clusterwithin", gathering, CLUSTER_WITHIN,
+	GEOMETRY_ARRAY, GEOMETRY, FLOAT8),
+    EX_PARTITIONWISE(2201908, "postgis.st_clusterkmeans", ex_geo_kmeans,
+	EX_INT4, GEOMETRY, EX_INT4),
+    EX_PARTITIONWISE(2201909, "postgis.st_clusterkmeans", ex_geo_kmeans,
+	EX_INT4, GEOMETRY, EX_INT4, FLOAT8),
     AGG(2203900, "postgis.st_asmvt", ex_geo_mvt, 0, EX_BYTEA, EX_ANYELEMENT),
     AGG(2203901, "postgis.st_asmvt", ex_geo_mvt, 0, EX_BYTEA, EX_ANYELEMENT,
 	EX_TEXT),

@@ -5,7 +5,7 @@
 #include "expr/agg/partitionwise.h"
 
 /* The descriptor needs the length of the table as a constant. */
-#define GEO_AGGREGATES 14
+#define GEO_AGGREGATES 18
 extern const struct ex_agg ex_geo_aggregates[];
 
 /* The values that an aggregate has received. */
@@ -19,6 +19,12 @@ struct err *ex_geo_gather(
 
 /* ST_ClusterDBSCAN (dbscan.c). */
 extern const struct ex_partitionwise ex_geo_dbscan;
+/* ST_ClusterWithin of values that are not NULL, or ST_ClusterIntersecting if
+ * `distance` is NULL. It leaves *out alone if there are none (dbscan.c). */
+struct err *ex_geo_cluster(struct arena *a, const struct geo_gathered *all,
+    const double *distance, struct val *out) MUST_USE;
+/* ST_ClusterKMeans (kmeans.c). */
+extern const struct ex_partitionwise ex_geo_kmeans;
 /* ST_AsMVT (mvt.c). */
 extern const struct ex_agg_ops ex_geo_mvt;
 

@@ -1,7 +1,9 @@
 /* The window function ST_ClusterDBSCAN. A row is a core row if at least
  * `minpoints` rows, itself included, lie within `eps`. Core rows within that
  * distance of each other form a cluster, and any other row joins the cluster of
- * the first core row near it. Clusters are numbered from 0 in row order. */
+ * the first core row near it. Clusters are numbered from 0 in row order.
+ * ST_ClusterWithin and ST_ClusterIntersecting are the case in which each row is
+ * a core row. */
 #include "expr/agg/agg_int.h"
 #include "expr/array/array.h"
 #include "expr/extension/postgis/aggregates.h"
@@ -14,6 +16,7 @@ struct input {
 	struct geo_gathered all;
 	double eps; /* these two are those of the first row */
 	int64_t minpoints;
+	bool must_meet; /* an exact test replaces the distance */
 };
 
 struct row {
@@ -59,6 +62,16 @@ outline_at(struct clustering *c, uint32_t i)
 	return c->rows[i].outline;
 }
 
+static const struct geo_prepared *
+prepared_at(struct clustering *c, uint32_t i)
+{
+	struct geo_outline *o = outline_at(c, i);
+
+	if (!o->located)
+		o->located = ex_geo_prepare(c->arena, o->g);
+	return o->located;
+}
+
 static bool
 are_near(struct clustering *c, uint32_t i, uint32_t j)
 {
@@ -69,6 +82,8 @@ are_near(struct clustering *c, uint32_t i, uint32_t j)
 		return ex_geo_gap((struct geo_point){p->xmin, p->ymin, 0, 0},
 			   (struct geo_point){q->xmin, q->ymin, 0, 0}) <=
 		       c->in->eps;
+	if (c->in->must_meet)
+		return ex_geo_intersects(prepared_at(c, i), prepared_at(c, j));
 	return ex_geo_come_within(
 	    outline_at(c, i), outline_at(c, j), c->in->eps);
 }
@@ -176,3 +191,89 @@ AGG_FINISH(finish)
 const struct ex_partitionwise ex_geo_dbscan = {
     {sizeof(struct input), .add = add, .finish = finish},
     {"", "eps", "minpoints"}};
+
+/* ---- clusters as collections ---- */
+
+static struct err *
+collect_clusters(struct clustering *c, const char *function, struct val *out)
+{
+	struct arena *a = c->arena;
+	struct geo **clusters = NEW_N(a, struct geo *, c->in->all.n);
+	struct val *values = NEW_N(a, struct val, c->in->all.n);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < c->in->all.n; i++, guard_poll()) {
+		struct geo *g = ex_geo_decode(a, c->in->all.values[i]), *whole;
+		struct row *root = &c->rows[root_of(c->rows, i)];
+
+		if (root->number == NONE)
+			clusters[root->number = n++] =
+			    ex_geo_new(a, GEO_COLLECTION, g);
+		whole = clusters[root->number];
+		if (c->in->must_meet) {
+			/* As in PostGIS, M is lost, and Z unless all have it.
+			 */
+			whole->has_z &= g->has_z;
+			whole->has_m = false;
+		} else if (g->has_z != whole->has_z ||
+			   g->has_m != whole->has_m) {
+			return GEO_INVALID(a,
+			    "%s cannot collect geometries of different "
+			    "dimensions",
+			    function);
+		}
+		ex_geo_add_part(a, whole, g);
+	}
+	for (uint32_t i = 0; i < n; i++)
+		TRY(ex_geo_encode(a, clusters[i], &values[i]));
+	return ex_array_make(a, GEOMETRY, values, n, out);
+}
+
+struct err *
+ex_geo_cluster(struct arena *a, const struct geo_gathered *all,
+    const double *distance, struct val *out)
+{
+	const char *function =
+	    distance ? "ST_ClusterWithin" : "ST_ClusterIntersecting";
+	const struct input in = {*all, distance ? *distance : 0, 1, !distance};
+	struct clustering c = {
+	    {.bound = in.eps}, a, &in, NEW_N(a, struct row, all->n), 0};
+
+	if (!(in.eps >= 0))
+		return GEO_INVALID(
+		    a, "the distance must not be negative or null");
+	if (all->n == 0)
+		return NULL;
+	for (uint32_t i = 0; i < all->n; i++, guard_poll()) {
+		struct geo_head h = ex_geo_head(all->values[i]);
+
+		TRY(ex_geo_need_same_srid(
+		    a, ex_geo_head(all->values[0]).srid, h.srid));
+		if (h.kind >= GEO_COLLECTION)
+			TRY(ex_geo_need_linear(
+			    a, ex_geo_decode(a, all->values[i]), function));
+	}
+	find_clusters(&c);
+	return collect_clusters(&c, function, out);
+}
+
+BODY(cluster_array)
+{
+	struct geo_gathered all = {.n = 0};
+	uint32_t count;
+
+	all.values = ex_array_values(ctx->arena, args[0], &count);
+	for (uint32_t i = 0; i < count; i++)
+		if (!all.values[i].null)
+			all.values[all.n++] = all.values[i];
+	return ex_geo_cluster(
+	    ctx->arena, &all, n > 1 ? &args[1].u.d : NULL, out);
+}
+
+static const struct ex_func funcs[] = {
+    {GEO_FN(0, 2201740, "st_clusterintersecting", cluster_array, GEOMETRY_ARRAY,
+	GEOMETRY_ARRAY)},
+    {GEO_FN(0, 2201741, "st_clusterwithin", cluster_array, GEOMETRY_ARRAY,
+	GEOMETRY_ARRAY, FLOAT8)},
+};
+GEO_AREA(dbscan);

@@ -191,6 +191,14 @@ MEASURING(within_3d, set_within, LEAST_3D, "ST_3DDWithin")
 MEASURING(closest_point, set_link, NEAREST, GEO_POINT, "ST_ClosestPoint")
 MEASURING(shortest_line, set_link, NEAREST, GEO_LINESTRING, "ST_ShortestLine")
 MEASURING(longest_line, set_link, FARTHEST, GEO_LINESTRING, "ST_LongestLine")
+
+BODY(intersects_3d)
+{
+	UNUSED(n);
+	return within_3d(ctx,
+	    (struct val[]){args[0], args[1], val_double(FLOAT8, 0)}, 3, out);
+}
+
 GEO_TEXT_FORM(distance, 2)
 GEO_TEXT_FORM(within, 2)
 GEO_TEXT_FORM(closest_point, 2)
@@ -229,5 +237,6 @@ static const struct ex_func funcs[] = {
 	2201161, "st_closestpoint", closest_point_of_text, GEOMETRY, EX_TEXT),
     OF_TEXTS(
 	2201162, "st_shortestline", shortest_line_of_text, GEOMETRY, EX_TEXT),
+    OF_TWO(2201163, "st_3dintersects", intersects_3d, EX_BOOL),
 };
 GEO_AREA(distance);

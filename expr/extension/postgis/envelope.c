@@ -1,5 +1,6 @@
 /* Functions that make, widen and read bounding boxes. */
 #include "expr/extension/postgis/boxes.h"
+#include "expr/extension/postgis/float_box.h"
 #include "expr/extension/postgis/planar.h"
 
 BODY(envelope)
@@ -80,6 +81,32 @@ BODY(expand)
 		p->m = right ? measures[1] + by.m : measures[0] - by.m;
 	}
 	return ex_geo_encode(ctx->arena, rectangle, out);
+}
+
+/* Unless the line must fit, it spans the box that an index has. */
+BODY(bounding_diagonal)
+{
+	struct geo *g = ex_geo_decode(ctx->arena, args[0]);
+	struct geo *line = ex_geo_new(ctx->arena, GEO_LINESTRING, g);
+	double measures[2] = {NAN, NAN};
+	struct geo_span s[4];
+	struct geo_box3d b;
+
+	UNUSED(n);
+	if (!ex_geo_bounds3d(g, &b))
+		return ex_geo_encode(ctx->arena, line, out);
+	include_measures(g, measures);
+	s[0] = (struct geo_span){b.xy.xmin, b.xy.xmax};
+	s[1] = (struct geo_span){b.xy.ymin, b.xy.ymax};
+	s[2] = (struct geo_span){b.zmin, b.zmax};
+	s[3] = (struct geo_span){measures[0], measures[1]};
+	for (int d = 0; d < 4 && !args[1].u.b; d++)
+		s[d] = ex_geo_float_span(s[d].min, s[d].max);
+	ex_geo_add_point(ctx->arena, line,
+	    (struct geo_point){s[0].min, s[1].min, s[2].min, s[3].min});
+	ex_geo_add_point(ctx->arena, line,
+	    (struct geo_point){s[0].max, s[1].max, s[2].max, s[3].max});
+	return ex_geo_encode(ctx->arena, line, out);
 }
 
 BODY(expand_box)
@@ -174,5 +201,8 @@ static const struct ex_func funcs[] = {
     {GEO_FN(EX_INFALLIBLE, 2201512, "st_ymax", y_max, FLOAT8, EX_BOX3D)},
     {GEO_FN(EX_INFALLIBLE, 2201513, "st_zmin", z_min, FLOAT8, EX_BOX3D)},
     {GEO_FN(EX_INFALLIBLE, 2201514, "st_zmax", z_max, FLOAT8, EX_BOX3D)},
+    {GEO_FN(EX_INFALLIBLE, 2201515, "st_boundingdiagonal", bounding_diagonal,
+	 GEOMETRY, GEOMETRY, EX_BOOL),
+	FN_NAMES("geom", "fits"), FN_DEFAULTS("false")},
 };
 GEO_AREA(envelope);

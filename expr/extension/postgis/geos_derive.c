@@ -5,6 +5,7 @@
 #include "expr/extension/postgis/float_box.h"
 #include "expr/extension/postgis/geos_job.h"
 #include "expr/extension/postgis/overlay.h"
+#include "expr/record/record.h"
 
 /* The simplifier of GEOS may never end once a square overflows. */
 #define COORDINATE_MAX 1e150
@@ -74,6 +75,54 @@ GEO_JOB(oriented_envelope, "ST_OrientedEnvelope")
 {
 	j->wants_z = false;
 	GEO_RETURN(j, GEOSMinimumRotatedRectangle, input(j));
+}
+
+/* The radius of the largest circle within polygons, or else among obstacles,
+ * as a line. It is exact to a thousandth of the shape's extent. */
+static void
+radius_job(struct geo_job *j)
+{
+	struct geo_box b = {0, 0, 0, 0};
+	GEOSGeometry *g = input(j);
+	double tolerance;
+
+	ex_geo_bounds(j->shapes[0], &b);
+	b = ex_geo_float_box(&b);
+	tolerance = fmax(b.xmax - b.xmin, b.ymax - b.ymin) / 1000;
+	j->wants_z = false;
+	if (ex_geo_multi_kind(j->shapes[0]->kind) == GEO_MULTIPOLYGON)
+		GEO_RETURN(j, GEOSMaximumInscribedCircle, g, tolerance);
+	else
+		GEO_RETURN(j, GEOSLargestEmptyCircle, g, NULL, tolerance);
+}
+
+static const struct ex_field circle_fields[] = {{"center", GEOMETRY, -1},
+    {"nearest", GEOMETRY, -1}, {"radius", FLOAT8, -1}};
+
+BODY(inscribed_circle)
+{
+	struct arena *a = ctx->arena;
+	struct geo *g = ex_geo_decode(a, args[0]), *radius = NULL;
+	struct val row[3] = {[2] = val_double(FLOAT8, 0)};
+
+	UNUSED(n);
+	if (!ex_geo_is_empty(g))
+		TRY(ex_geo_call_on_trees(a,
+		    (struct geo_call){.job = radius_job,
+			.function = "ST_MaximumInscribedCircle"},
+		    g, NULL, &radius));
+	if (radius && radius->n == 2)
+		row[2].u.d = ex_geo_gap(radius->points[0], radius->points[1]);
+	for (uint32_t i = 0; i < 2; i++) {
+		struct geo *end = ex_geo_new(a, GEO_POINT, NULL);
+
+		end->srid = g->srid;
+		if (radius && i < radius->n)
+			ex_geo_add_point(a, end, radius->points[i]);
+		TRY(ex_geo_encode(a, end, &row[i]));
+	}
+	return ex_record_make(a, EX_RECORD,
+	    &(struct ex_shape){3, circle_fields, NULL}, row, 3, out);
 }
 
 /* ---- editing ---- */
@@ -344,5 +393,8 @@ static const struct ex_func funcs[] = {
 	FN_NAMES("g1")},
     VORONOI_FN(2202322, "st_voronoipolygons", voronoi_polygons),
     VORONOI_FN(2202323, "st_voronoilines", voronoi_lines),
+    {GEO_JOB_FN(
+	 2202324, "st_maximuminscribedcircle", inscribed_circle, EX_RECORD, G),
+	.columns = {3, circle_fields, NULL}},
 };
 GEO_AREA(geos_derive);

@@ -34,7 +34,7 @@ put_parameters(struct buf *b, const struct ex_func *f, bool defaults)
 
 		buf_printf(
 		    b, "%s%s", i ? ", " : "", variadic ? "VARIADIC " : "");
-		if (f->names && f->names[i])
+		if (f->names && f->names[i] && *f->names[i])
 			buf_printf(
 			    b, "%s ", sql_print_ident(a, str_c(f->names[i])));
 		buf_printf(b, "%s%s", gw_routine_type_name(a, f->args[i]),

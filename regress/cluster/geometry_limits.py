@@ -84,9 +84,13 @@ def a_cancelled_index_build_delays_no_other():
     # The row takes about a minute, since no vertex is much farther than the others.
     ring = """(select ST_MakeLine(ST_Point({0} * cos(i), {0} * sin(i)) order by i)
         from generate_series(1, 60000) i)"""
-    cluster.query(f"create table rings as select {ring.format(1)} a, {ring.format(50)} b")
+    cluster.query("create table rings as "
+                  f"select {ring.format(1)} a, {ring.format(50)} b")
+    # A lagging follower would index the row while it applies the log instead.
+    cluster.rows("rings", "all")
     running = start("create index on rings (ST_MaxDistance(a, b))")
-    wait_for(lambda: all(computing([n]) for n in cluster.nodes), 20, "the replicas compute")
+    wait_for(lambda: all(computing([n]) for n in cluster.nodes), 20,
+             "the replicas compute")
     running.cancel()
     equal(finish(running), "57014")
     all_is_quiet()

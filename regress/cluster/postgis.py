@@ -123,9 +123,10 @@ def the_owner_of_a_database_installs_it_and_adds_systems():
 @claim
 def the_column_views_call_no_function_of_the_installer():
     db = empty_database()
-    for signature in ("_postgis_checked(text, name, text)", "_postgis_checks(regclass)"):
+    for signature in "_postgis_checked(text, name, text)", "_postgis_checks(regclass)":
         db(f"create function {signature} returns text language sql as 'select 1 / 0'")
-    db("create extension postgis", "create table t (g geometry check (ST_SRID(g) = 3857))")
+    db("create extension postgis",
+       "create table t (g geometry check (ST_SRID(g) = 3857))")
     equal(db("select srid from geometry_columns"), [(3857,)])
     equal(db.one("select postgis_constraint_srid('public', 't', 'g')"), 3857)
 

@@ -23,6 +23,7 @@
 #include "base/guard_int.h"
 #include "base/log.h"
 #include "base/memory.h"
+#include "base/sandbox_int.h"
 #include "base/sanitize.h"
 
 #define CHILD_NAME "skaidb-sandbox"
@@ -31,7 +32,6 @@
 #define IDLE_MAX   8
 #define STEP_MS    (SANDBOX_STEP_SECONDS * UINT64_C(1000))
 #define BRIEF_MS   250u
-#define DUE_MS     20u
 #define ABANDON_MS 50
 /* A child that has handled a larger message is ended to release its memory. */
 #define REUSE_BYTES (4u << 20)
@@ -246,9 +246,8 @@ sandbox_step(void)
 		set_timer(step_ms);
 }
 
-/* This clock is cheap enough to read for each row. */
-static uint64_t
-coarse_ms(void)
+uint64_t
+sandbox_coarse_ms(void)
 {
 	struct timespec now;
 
@@ -256,10 +255,26 @@ coarse_ms(void)
 	return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
+uint64_t
+sandbox_thread_us(void)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+	return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+bool
+sandbox_is_parent(void)
+{
+	return role == PARENT;
+}
+
 bool
 sandbox_reply_is_due(void)
 {
-	return role == CHILD && coarse_ms() - begun_ms >= DUE_MS;
+	return role == CHILD &&
+	       sandbox_coarse_ms() - begun_ms >= SANDBOX_DUE_MS;
 }
 
 bool
@@ -417,7 +432,7 @@ answer(struct arena *a, const struct header *h, struct str request)
 	sandbox_fn *fn = (sandbox_fn *)((uintptr_t)sandbox_main + h->function);
 
 	step_ms = h->limits.ms;
-	begun_ms = coarse_ms();
+	begun_ms = sandbox_coarse_ms();
 	bound.wanted = h->limits.bytes > LIBRARY_BYTES_MIN ? h->limits.bytes
 							   : LIBRARY_BYTES_MIN;
 	if (h->limits.is_library) {
@@ -813,6 +828,7 @@ struct pooled_call {
 	struct arena *arena;
 	sandbox_fn *fn;
 	struct str request, *reply;
+	uint64_t ms; /* 0: the usual limit */
 };
 
 /* A call that no check can end gets a time limit. */
@@ -821,7 +837,7 @@ call_library(void *arg)
 {
 	const struct pooled_call *c = arg;
 	struct limits limits = {.bytes = library_max ? library_max : memory_max,
-	    .ms = guard_has_check() ? 0 : STEP_MS,
+	    .ms = c->ms || guard_has_check() ? c->ms : STEP_MS,
 	    .is_library = true};
 	struct guard_undo undo;
 	struct err *e;
@@ -842,7 +858,15 @@ sandbox_call_library(
 		return call_in_place(a, fn, request, reply);
 	if (role == PARENT)
 		return guard_run_ambient(a, call_library,
-		    &(struct pooled_call){a, fn, request, reply});
+		    &(struct pooled_call){a, fn, request, reply, 0});
 	*reply = run_library(a, fn, request);
 	return NULL;
+}
+
+struct err *
+sandbox_call_library_brief(
+    struct arena *a, sandbox_fn *fn, struct str request, struct str *reply)
+{
+	return guard_run_ambient(a, call_library,
+	    &(struct pooled_call){a, fn, request, reply, BRIEF_MS});
 }

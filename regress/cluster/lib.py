@@ -216,6 +216,10 @@ class Process:
                 found[int(pid)] = state
         return found
 
+    def is_sanitized(self):
+        with open("/proc/%d/maps" % self.pid) as maps:
+            return "san.so" in maps.read()
+
     def status_kb(self, field):
         """VmHWM, VmRSS, ... of /proc/PID/status."""
         with open("/proc/%d/status" % self.pid) as f:

@@ -123,9 +123,8 @@ def a_burst_of_cancel_requests_reaches_another_gateway():
 @claim
 def the_memory_of_closed_connections_returns():
     gateway = cluster.gateways[0]
-    with open("/proc/%d/maps" % gateway.pid) as maps:
-        if "san.so" in maps.read():
-            return  # sanitizers have their own allocator
+    if gateway.is_sanitized():
+        return  # sanitizers have their own allocator
     before = gateway.status_kb("RssAnon")
     sessions = [connect() for _ in range(600)]
     grown = gateway.status_kb("RssAnon") - before

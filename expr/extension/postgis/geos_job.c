@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "base/crash.h"
-#include "base/sandbox.h"
+#include "base/sandbox_batch.h"
 #include "expr/array/array.h"
 #include "expr/array/item.h"
 #include "expr/extension/postgis/boxes.h"
@@ -533,7 +533,7 @@ exchange(struct arena *a, const struct packing *p, const char *function,
 	buf_lenstr(&b, p->text);
 	for (uint32_t i = 0; i < p->head.n_shapes; i++, guard_poll())
 		buf_lenstr(&b, i || !omits_first ? p->shapes[i].u.s : STR_NONE);
-	TRY(sandbox_call_library(a, serve, buf_view(&b), &bytes));
+	TRY(sandbox_call_batched(a, serve, STR_NONE, buf_view(&b), &bytes));
 	*reply = cur_of(bytes);
 	return NULL;
 }

@@ -1,9 +1,9 @@
 /* PROJ in the sandbox (projection.h).
  *
- *   request  the recipe (with its length), then x, y and z of each point
+ *   request  the recipe, then x, y and z of each point
  *   recipe   its kind (1), then the texts of two systems or of one pipeline
- *   reply    an error or none, PROJ's definition of the operation (with its
- *            length), then the points */
+ *   reply    an error or none, PROJ's definition of the operation if that is a
+ *            zone of UTM (with its length), then the points */
 #include <math.h>
 #include <proj.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "base/guard.h"
-#include "base/sandbox.h"
+#include "base/sandbox_batch.h"
 #include "expr/extension/postgis/projection.h"
 
 #define CACHED 16u
@@ -23,9 +23,7 @@ struct operation {
 	struct arena *arena; /* of the recipe */
 	struct str recipe;
 	PJ *pj;
-	/* Otherwise PROJ chooses an operation for each point, and its
-	 * definition is that of the last choice. */
-	bool is_single;
+	struct str zone; /* its definition, if it is a zone of UTM */
 };
 
 /* The most recently used operation is the first. */
@@ -263,12 +261,18 @@ create(struct arena *a, struct str recipe, PJ **out)
 	return NULL;
 }
 
-static const char *
-definition_of(PJ *pj)
+/* An operation that PROJ chooses anew for each point has no definition before
+ * its first point. */
+static struct str
+zone_of(struct arena *a, PJ *pj)
 {
 	const char *text = proj_pj_info(pj).definition;
+	struct geo_utm utm;
 
-	return text ? text : "";
+	return text && str_has_prefix(str_c(text), STR("proj=")) &&
+		       ex_geo_utm_recognize(text, &utm)
+		   ? arena_str(a, str_c(text))
+		   : STR_NONE;
 }
 
 static struct err *
@@ -287,8 +291,7 @@ operation_for(struct arena *a, struct str recipe, PJ **out)
 		TRY(create(a, recipe, &made.pj));
 		made.arena = arena_new(proj.arena, "recipe");
 		made.recipe = arena_str(made.arena, recipe);
-		made.is_single =
-		    str_has_prefix(str_c(definition_of(made.pj)), STR("proj="));
+		made.zone = zone_of(made.arena, made.pj);
 		proj_destroy(found.pj);
 		arena_free(found.arena);
 		found = made;
@@ -299,18 +302,28 @@ operation_for(struct arena *a, struct str recipe, PJ **out)
 	return NULL;
 }
 
+static struct str
+take_recipe(struct cur *request)
+{
+	struct cur c = *request;
+	int texts = cur_u8(&c) == BETWEEN_SYSTEMS ? 2 * GEO_DESCRIPTIONS : 1;
+
+	while (texts--)
+		(void)cur_lenstr(&c);
+	return cur_bytes(request, request->left - c.left);
+}
+
 static struct err *
 transform_points(struct arena *a, struct cur *request, struct buf *reply)
 {
-	struct str recipe = cur_lenstr(request);
+	struct str recipe = take_recipe(request);
 	PJ_DIRECTION way = recipe.p[0] == INVERSE ? PJ_INV : PJ_FWD;
 	bool takes_radians, gives_radians;
 	PJ *pj = NULL;
 
 	TRY(start_proj(a));
 	TRY(operation_for(a, recipe, &pj));
-	buf_lenstr(
-	    reply, str_c(proj.cache[0].is_single ? definition_of(pj) : ""));
+	buf_lenstr(reply, proj.cache[0].zone);
 	takes_radians = proj_angular_input(pj, way);
 	gives_radians = proj_angular_output(pj, way);
 	while (request->left && cur_ok(request)) {
@@ -418,14 +431,13 @@ ex_geo_reproject(struct arena *a, struct str recipe, struct geo_shortcut *known,
 	    ex_geo_utm_apply(&known->utm, g))
 		return NULL;
 	buf_init(&request, a);
-	buf_lenstr(&request, recipe);
 	ex_geo_each_leaf(g, put_points, &request);
-	TRY(sandbox_call_library(a, serve, buf_view(&request), &reply));
+	TRY(sandbox_call_batched(a, serve, recipe, buf_view(&request), &reply));
 	c = cur_of(reply);
 	TRY(sandbox_get_error(a, &c));
 	definition = cur_lenstr(&c);
 	/* The first row must get the same digits as the others. */
-	if (known && recipe.p[0] != INVERSE &&
+	if (known && definition.len && recipe.p[0] != INVERSE &&
 	    ex_geo_utm_recognize(arena_cstr(a, definition), &utm)) {
 		buf_set(&known->recipe, recipe);
 		known->utm = utm;

@@ -17,7 +17,8 @@ select a.id, string_agg(b.id || ':' || concat(
   from s a, s b where not ST_Disjoint(a.g, b.g) or ST_Equals(a.g, b.g) group by 1 order by 1;
 select id, ST_Relate(g, 'LINESTRING(0 0,8 0)'), ST_Relate(g, 'LINESTRING(0 0,8 0)', 't********'), _ST_Covers(g, 'POINT(1 1)'::geometry)
   from s where id < 13 order by 1;
-select rule, ST_Relate('MULTILINESTRING((0 0,1 1),(1 1,2 0))', 'POINT(1 1)', rule) from generate_series(1, 4) rule;
+-- The answer for rule 3 depends on the version of GEOS.
+select rule, ST_Relate('MULTILINESTRING((0 0,1 1),(1 1,2 0))', 'POINT(1 1)', rule) from unnest(array[1, 2, 4]) rule;
 select ST_RelateMatch('101202FFF', 'TTTTTTFFF'), ST_RelateMatch('101202FFF', 'TTTTTTTFF'), ST_RelateMatch('101', '1*1F*****');
 select ST_Intersects('POINT(0 0)', 'LINESTRING(-1 0,1 0)'), ST_Covers('POINT(0 0)', 'POINT(0 1)'), ST_Within(null, 'POINT(0 0)');
 

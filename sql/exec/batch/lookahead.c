@@ -2,8 +2,10 @@
 
 #include <math.h>
 
+#include "expr/by_host.h"
 #include "sql/exec/batch/batch_int.h"
 #include "sql/exec/batch/calls_ahead.h"
+#include "sql/exec/batch/library_calls.h"
 #include "sql/exec/rescan.h"
 #include "sql/exec/row_key.h"
 #include "sql/plan/demand.h"
@@ -17,8 +19,11 @@ struct lookahead {
 	struct sql_lookahead spec;
 	struct sql_side side;
 	struct sql_trials trials;
+	struct sql_library_calls *library;
+	bool only_library; /* there is nothing else to batch */
 	struct val **rows;
 	uint32_t n, cap, at, prepared, size;
+	double expected;  /* rows that the reader will yet take */
 	struct val *last; /* the child's last row, as the child left it */
 	struct err *failed;
 	bool ended;
@@ -49,6 +54,10 @@ prepare_rows(struct lookahead *l)
 {
 	struct sql_held_rows rows = {load_row, l, l->spec.width, 0};
 
+	if (l->only_library) {
+		l->prepared = l->n;
+		return NULL;
+	}
 	if (!l->spec.calls)
 		return sql_prefetch(&l->trials, l->at, l->n, &l->prepared);
 	TRY(sql_calls_ahead_run(l->spec.calls, &rows, l->at, l->n));
@@ -89,18 +98,37 @@ fill(struct lookahead *l)
 	return l->failed && !sql_is_local_error(l->failed) ? l->failed : NULL;
 }
 
+/* Until a call needs the sandbox, rows are not read ahead. Those that pass
+ * count towards the first batch, which may be all that a LIMIT reads. */
+static struct err *
+pass_through(struct lookahead *l, struct val **row)
+{
+	TRY(sql_pull(l->node.left, row));
+	l->expected -= l->expected > 1;
+	l->size = (uint32_t)fmin(l->expected, SQL_PREFETCH_ROWS);
+	/* The child may have entered a batch of its own. */
+	(void)sql_library_calls_want_rows(l->library);
+	return NULL;
+}
+
 static struct err *
 lookahead_next(struct sql_node *n, struct val **row)
 {
 	struct lookahead *l = CONTAINER(n, struct lookahead, node);
 
 	*row = NULL;
+	if (l->only_library && !sql_library_calls_want_rows(l->library))
+		return pass_through(l, row);
 	if (l->at == l->n && !l->ended)
 		TRY(fill(l));
 	if (l->at == l->n)
 		return l->failed;
 	if (l->at == l->prepared)
 		TRY(prepare_rows(l));
+	if (l->library)
+		TRY(sql_library_calls_prepare(l->library,
+		    &(struct sql_held_rows){load_row, l, l->spec.width, 0},
+		    l->at, l->n));
 	sql_side_load(&l->side, l->rows[l->at++], l->spec.row);
 	*row = l->spec.row;
 	return NULL;
@@ -157,14 +185,22 @@ struct sql_node *
 sql_lookahead_node(struct sql_node *child, const struct sql_lookahead *spec)
 {
 	struct sql_exec *x = child->x;
+	struct sql_library_calls *library =
+	    sql_sites_library_calls(spec->sites);
+	bool only_library =
+	    !spec->calls &&
+	    ((!sql_sites_have_subqueries(spec->sites) && !spec->fn) ||
+		!sql_may_prefetch(x));
 	struct lookahead *l;
 	unsigned traits;
 	double rows;
 
-	if (!spec->calls &&
-	    ((!spec->sites && !spec->fn) || !sql_may_prefetch(x)))
+	if (only_library && (!library || !sql_settings_stay(x)))
 		return child;
 	traits = x->trial ? 0 : sql_input_traits(x, spec->query);
+	/* Routines in the input would send their notices early. */
+	if (only_library && traits & SQL_CALLS_ROUTINE)
+		return child;
 	rows = rows_expected(x, spec->query);
 	/* The next row of a recursion that LIMIT ends may never come. */
 	if (traits & SQL_HAS_EFFECTS ||
@@ -175,8 +211,11 @@ sql_lookahead_node(struct sql_node *child, const struct sql_lookahead *spec)
 	l->node.sorted = child->sorted;
 	l->spec = *spec;
 	l->side = *spec->side;
+	l->library = library;
+	l->only_library = only_library;
+	l->expected = fmax(1, rows);
 	l->trials = (struct sql_trials){.x = x, .fn = try_row, .arg = l};
-	l->size = (uint32_t)fmax(1, fmin(rows, SQL_PREFETCH_ROWS));
+	l->size = (uint32_t)fmin(l->expected, SQL_PREFETCH_ROWS);
 	l->last = NEW_N(x->arena, struct val, l->side.n + 1);
 	return &l->node;
 }
@@ -211,12 +250,29 @@ sql_lookahead_exprs(struct sql_node *child, const struct sql_query *q,
 {
 	struct sql_lookahead spec = {.query = q, .width = width};
 
-	for (uint32_t i = 0; child->x->plan->nested.n_slots && i < n; i++)
+	for (uint32_t i = 0; i < n; i++)
 		spec.sites = sql_sites_add(child->x, spec.sites, es[i]);
-	if (!spec.sites)
+	if (!sql_sites_have_subqueries(spec.sites))
 		spec.calls = sql_calls_ahead_new(child->x, q, es, n);
 	return spec.sites || spec.calls ? with_own_row(child, spec, es, n)
 					: child;
+}
+
+static bool
+grouping_calls_library(const struct sql_query *q)
+{
+	for (uint32_t i = 0; i < q->n_groups; i++)
+		if (ex_is_sandboxed(q->groups[i]))
+			return true;
+	for (const struct sql_agg_call *c = q->aggs;
+	     c && c < q->aggs + q->n_aggs; c++) {
+		if (ex_is_sandboxed(c->filter))
+			return true;
+		for (uint32_t k = 0; k < c->n_args; k++)
+			if (ex_is_sandboxed(c->args[k]))
+				return true;
+	}
+	return false;
 }
 
 struct sql_node *
@@ -226,7 +282,8 @@ sql_lookahead_groups(struct sql_node *child, const struct sql_query *q,
 	struct arena *a = child->x->arena;
 	struct sql_operands es = {0};
 
-	if (!child->x->plan->nested.n_subs && !child->x->plan->calls_routines)
+	if (!child->x->plan->nested.n_subs && !child->x->plan->calls_routines &&
+	    !grouping_calls_library(q))
 		return child;
 	for (uint32_t i = 0; i < n; i++)
 		sql_operands_add(a, &es, others[i]);

@@ -1,6 +1,7 @@
 /* Operators that read rows ahead, so that the subqueries of these rows run as
- * a batch (prefetch.h). They return the rows of their child in the same order,
- * and an error of the child only after the rows that preceded it.
+ * a batch (prefetch.h), and so do their calls of libraries (library_calls.h).
+ * They return the rows of their child in the same order, and an error of the
+ * child only after the rows that preceded it.
  *
  * A function that returns a node returns the child if there is nothing to
  * batch, or if reading the input of q ahead could be observed. */
@@ -12,7 +13,7 @@
 struct sql_side;
 
 /* ---- sites.c ---- */
-/* The parts of some expressions that a trial evaluates. */
+/* The parts of some expressions that a trial or a dry run evaluates. */
 struct sql_sites;
 /* Adds those of e to `sites`. Both may be NULL, and so is a list without any.
  */
@@ -26,6 +27,10 @@ struct sql_sites *sql_sites_of_set(struct sql_exec *x, struct sql_sites *sites,
     const struct sql_change *ch, struct expr *guard);
 struct sql_sites *sql_sites_of_returning(
     struct sql_exec *x, const struct sql_change *ch);
+/* Returns the calls of libraries among the sites, or NULL. */
+struct sql_library_calls *sql_sites_library_calls(
+    const struct sql_sites *sites);
+bool sql_sites_have_subqueries(const struct sql_sites *sites);
 struct err *sql_sites_try(struct sql_sites *sites, struct sql_exec *trial,
     const struct val *row, uint32_t width);
 

@@ -3,7 +3,9 @@
  * A site is a subquery, or the outermost conditional expression around it. A
  * trial thus runs a subquery only for the rows that reach it, and never for a
  * row that a policy hides. */
+#include "expr/by_host.h"
 #include "sql/exec/batch/batch_int.h"
+#include "sql/exec/batch/library_calls.h"
 #include "sql/exec/batch/lookahead.h"
 #include "sql/plan/condition.h"
 #include "sql/rewrite/replace.h"
@@ -15,6 +17,7 @@ struct sql_sites {
 	struct arena *scratch;
 	struct sql_trials trials; /* of `held` */
 	const struct sql_held_rows *held;
+	struct sql_library_calls *library;
 };
 
 static bool
@@ -41,6 +44,16 @@ harmless_conjuncts(struct sql_exec *x, const struct expr *e)
 }
 
 static struct sql_sites *
+sites_new(struct sql_exec *x)
+{
+	struct sql_sites *s = NEW(x->arena, struct sql_sites);
+
+	s->scratch = arena_new(x->arena, "trial");
+	s->trials.x = x;
+	return s;
+}
+
+static struct sql_sites *
 collect(struct sql_exec *x, struct sql_sites *s, struct expr *e, unsigned depth)
 {
 	if (!sql_expr_any(e, is_correlated, x))
@@ -56,11 +69,7 @@ collect(struct sql_exec *x, struct sql_sites *s, struct expr *e, unsigned depth)
 	if (!sql_suits_trial(sql_expr_traits(x, e)) || e->node == EX_SPREAD ||
 	    sql_expr_returns_set(e))
 		return s;
-	if (!s) {
-		s = NEW(x->arena, struct sql_sites);
-		s->scratch = arena_new(x->arena, "trial");
-		s->trials.x = x;
-	}
+	s = s ? s : sites_new(x);
 	sql_operands_add(x->arena, &s->exprs, e);
 	return s;
 }
@@ -68,10 +77,30 @@ collect(struct sql_exec *x, struct sql_sites *s, struct expr *e, unsigned depth)
 struct sql_sites *
 sql_sites_add(struct sql_exec *x, struct sql_sites *sites, struct expr *e)
 {
-	if (!e || !x->plan->nested.n_subs || e->node == EX_COLUMN ||
-	    !sql_may_prefetch(x))
+	struct sql_library_calls *library;
+
+	if (!e || e->node <= EX_PARAM)
+		return sites;
+	library = sql_library_calls_add(x, sql_sites_library_calls(sites), e);
+	if (library) {
+		sites = sites ? sites : sites_new(x);
+		sites->library = library;
+	}
+	if (!x->plan->nested.n_subs || !sql_may_prefetch(x))
 		return sites;
 	return collect(x, sites, e, 0);
+}
+
+struct sql_library_calls *
+sql_sites_library_calls(const struct sql_sites *sites)
+{
+	return sites ? sites->library : NULL;
+}
+
+bool
+sql_sites_have_subqueries(const struct sql_sites *sites)
+{
+	return sites && sites->exprs.n;
 }
 
 struct within {
@@ -109,22 +138,23 @@ sql_sites_within(struct sql_exec *x, struct sql_sites *sites,
 
 /* The rows of an open table are held with other types than expressions see. */
 static bool
-may_have_sites(const struct sql_exec *x, const struct sql_change *ch)
+may_have_sites(const struct sql_change *ch)
 {
-	return x->plan->nested.n_slots && !ch->table->open && !ch->system &&
-	       !ch->conflict_system;
+	return !ch->table->open && !ch->system && !ch->conflict_system;
 }
 
 struct sql_sites *
 sql_sites_of_set(struct sql_exec *x, struct sql_sites *sites,
     const struct sql_change *ch, struct expr *guard)
 {
-	if (!may_have_sites(x, ch))
+	if (!may_have_sites(ch))
 		return sites;
 	sites = sql_sites_add(x, sites, guard);
 	for (uint32_t i = 0; i < ch->n_set; i++)
 		if (ch->set[i].source != SQL_ASSIGN_FIELD &&
-		    sql_has_subquery(ch->set[i].expr))
+		    ((x->plan->nested.n_slots &&
+			 sql_has_subquery(ch->set[i].expr)) ||
+			ex_is_sandboxed(ch->set[i].expr)))
 			sites = sql_sites_add(x, sites,
 			    sql_only_if(x->arena, guard, ch->set[i].expr));
 	return sites;
@@ -136,9 +166,9 @@ sql_sites_of_returning(struct sql_exec *x, const struct sql_change *ch)
 	struct sql_sites *sites = NULL;
 
 	/* The held rows have only one side. */
-	if (x->plan->nested.n_slots && sql_returns_sides(ch))
+	if (!x->plan->nested.n_slots || sql_returns_sides(ch))
 		return NULL;
-	for (uint32_t i = 0; i < ch->n_returning && may_have_sites(x, ch); i++)
+	for (uint32_t i = 0; i < ch->n_returning && may_have_sites(ch); i++)
 		sites = sql_sites_add(x, sites, ch->returning[i].expr);
 	return sites;
 }
@@ -178,10 +208,16 @@ struct err *
 sql_sites_prepare(
     struct sql_sites *sites, struct sql_held_rows *rows, uint32_t i, uint32_t n)
 {
-	if (!sites || i < rows->prepared || !sql_may_prefetch(sites->trials.x))
+	if (!sites)
 		return NULL;
-	sites->held = rows;
-	sites->trials.fn = try_held;
-	sites->trials.arg = sites;
-	return sql_prefetch(&sites->trials, i, n, &rows->prepared);
+	if (sites->exprs.n && i >= rows->prepared &&
+	    sql_may_prefetch(sites->trials.x)) {
+		sites->held = rows;
+		sites->trials.fn = try_held;
+		sites->trials.arg = sites;
+		TRY(sql_prefetch(&sites->trials, i, n, &rows->prepared));
+	}
+	return sites->library
+		   ? sql_library_calls_prepare(sites->library, rows, i, n)
+		   : NULL;
 }

@@ -584,6 +584,7 @@ static struct err *
 open_once(struct gw_session *s, struct gw_portal *p)
 {
 	const struct sql_prepared *pr;
+	bool had_snapshot = s->snapshot || s->reads;
 
 	TRY(renew_plan(s, p));
 	if (!is_repeatable(p))
@@ -632,7 +633,7 @@ open_once(struct gw_session *s, struct gw_portal *p)
 			gw_temp_note_fields(s->temp, gw_txn_catalog(s));
 		return NULL;
 	}
-	TRY(gw_portal_meet_holds(p));
+	TRY(gw_portal_meet_holds(p, had_snapshot));
 	p->source = pr->as_of ? gw_travel_source(s, p)
 			      : gw_txn_source(s, p, pr->writes);
 	/* Conditions keep the values that access to past rows was checked with.

@@ -579,15 +579,17 @@ gw_portal_meet_parent_hold(struct gw_portal *p, const struct cl_table *t)
 }
 
 /* A write that finds no row to change meets no hold. Its block would then use
- * the table both before and after an exclusive statement. One that has a
- * snapshot could lose the table by waiting. */
+ * the table both before and after an exclusive statement. One that had a
+ * snapshot before this statement could lose the table by waiting. */
 static struct err *
-meet_exclusive_hold(struct gw_portal *p, const struct cl_table *t)
+meet_exclusive_hold(
+    struct gw_portal *p, const struct cl_table *t, bool had_snapshot)
 {
 	struct gw_session *s = p->session;
 	uint32_t oid = cl_table_oid(t);
 
-	return s->txn != GW_TXN_IDLE && reads_strictly(s) && waits_early(s) &&
+	return s->txn != GW_TXN_IDLE && reads_strictly(s) &&
+		       (waits_early(s) || (!had_snapshot && can_restart(s))) &&
 		       gw_gates_keep(s->relations, oid,
 			   GW_TO_READ_DEFINITION | GW_TO_READ_STRICTLY) &&
 		       !gw_uses_earlier(&p->stmt, oid)
@@ -596,7 +598,7 @@ meet_exclusive_hold(struct gw_portal *p, const struct cl_table *t)
 }
 
 struct err *
-gw_portal_meet_holds(struct gw_portal *p)
+gw_portal_meet_holds(struct gw_portal *p, bool had_snapshot)
 {
 	const struct cl_catalog *c = p->plan->catalog;
 
@@ -613,8 +615,9 @@ gw_portal_meet_holds(struct gw_portal *p)
 
 		if (!t)
 			continue;
-		TRY(has_children(p, t) ? gw_portal_meet_parent_hold(p, t)
-				       : meet_exclusive_hold(p, t));
+		TRY(has_children(p, t)
+			? gw_portal_meet_parent_hold(p, t)
+			: meet_exclusive_hold(p, t, had_snapshot));
 		if (!may_become_final(p))
 			continue;
 		for (all = cl_descendants(p->arena, c, t, &count); count--;) {

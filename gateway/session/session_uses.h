@@ -26,8 +26,8 @@ struct err *gw_portal_meet_parent_hold(
     struct gw_portal *p, const struct cl_table *t);
 /* The same for all tables that the plan writes. One that could not restart at
  * its checks of foreign keys also fails if their other table is being replaced.
- */
-struct err *gw_portal_meet_holds(struct gw_portal *p);
+ * `had_snapshot`: a restart would keep the block's snapshot. */
+struct err *gw_portal_meet_holds(struct gw_portal *p, bool had_snapshot);
 /* Returns whether an open cursor of the portal's session reads the table. A
  * partitioned one has no rows to read, unless `with_partitions` is set. */
 bool gw_session_has_cursor_on(

@@ -11,7 +11,7 @@
 #define FLOAT8         EX_FLOAT8
 
 /* No value has room for more points. */
-#define GEO_POINTS_MAX (EX_VALUE_MAX / (2 * sizeof(double)))
+enum { GEO_POINTS_MAX = EX_VALUE_MAX / (2 * sizeof(double)) };
 
 #define GEO_INVALID(a, ...) ERR(a, ERRCODE_INVALID_PARAMETER_VALUE, __VA_ARGS__)
 
@@ -77,7 +77,7 @@ static inline struct err *
 ex_geo_too_many_points(struct arena *a, const char *function)
 {
 	return ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
-	    "the result of %s would have more than %zu points", function,
+	    "the result of %s would have more than %d points", function,
 	    GEO_POINTS_MAX);
 }
 

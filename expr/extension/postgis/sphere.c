@@ -504,13 +504,15 @@ holds_everywhere(struct survey *s, const struct node *n)
 	cuts = (double *)(void *)s->cuts.p;
 	n_cuts = s->cuts.len / sizeof *cuts;
 	guard_sort(cuts, n_cuts, sizeof *cuts, compare_angles);
-	for (size_t i = 0; i < n_cuts; from = cuts[i++])
+	for (size_t i = 0; i < n_cuts; i++) {
 		if (cuts[i] - from > 2 * GEO_SPHERE_TOLERANCE &&
 		    !s->holds(s,
 			ex_geo_toward(
 			    *n->first, *n->last, (from + cuts[i]) / 2),
 			normal))
 			return false;
+		from = cuts[i];
+	}
 	return true;
 }
 

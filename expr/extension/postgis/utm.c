@@ -80,7 +80,7 @@ ex_geo_utm_recognize(const char *definition, struct geo_utm *out)
 	text = end;
 	if (zone < 1 || zone > ZONES)
 		return false;
-	out->meridian = ((double)zone - 0.5) * (360 / ZONES) - 180;
+	out->meridian = ((double)zone - 0.5) * (360.0 / ZONES) - 180;
 	out->false_northing = take(&text, " south") ? FALSE_NORTHING : 0;
 	if (take(&text, " ellps=WGS84"))
 		set_ellipsoid(out, GEO_WGS84);

@@ -277,9 +277,10 @@ search(struct search *s, const struct sql_requests *rs)
 	rank = (1.25 * list_origins(s, rs) + 1 + (f->templates.n > 0)) *
 	       fmax(1, sql_table_rows(s->run, path->rel->table) /
 			   fmax(1, path->rows));
-	for (; s->how.n_origins && rank <= RANK_MAX; rank *= RANK_GROWTH) {
+	while (s->how.n_origins && rank <= RANK_MAX) {
 		s->how.rank = (uint32_t)rank;
 		TRY(search_once(s));
+		rank *= RANK_GROWTH;
 	}
 	return NULL;
 }

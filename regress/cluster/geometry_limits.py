@@ -7,7 +7,7 @@ import psycopg2
 import psycopg2.extensions
 
 from lib import Cluster, main
-from claims import check, claim, equal, wait_for
+from claims import CannotRun, check, claim, equal, wait_for
 
 # The buffer of this self-crossing line takes GEOS many seconds, and over 128 MB.
 TANGLE = """(select ST_MakeLine(ST_Point(1000 * sin(i * 1.1), 1000 * sin(i * 1.7))
@@ -114,6 +114,8 @@ def other_sessions_are_served_meanwhile():
 
 @claim
 def the_memory_of_the_library_is_bounded():
+    if cluster.gateways[0].is_sanitized():
+        raise CannotRun("under the sanitizers a child has no bound on its memory")
     servers = cluster.nodes + cluster.gateways
     for server in servers:
         server.reset_peak()

@@ -54,7 +54,7 @@ def without_a_child_no_server_runs_a_library():
         # A child needs a pair of sockets.
         limits = resource.getrlimit(resource.RLIMIT_NOFILE)
         usual = [resource.prlimit(s.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
-                  for s in servers]
+                 for s in servers]
         states = [state_of(cursor, sql) for sql in calls]
         for server, limit in zip(servers, usual):
             resource.prlimit(server.pid, resource.RLIMIT_NOFILE, limit)
@@ -83,6 +83,8 @@ def cheap_calls_share_round_trips():
                 f"select k from points where ST_X({moved}) > 0",
                 f"select ST_IsSimple(ST_PointOnSurface({moved})) from points",
                 f"select case when k > 9 then {moved} end, random() from points",
+                "select ST_Transform(g, (select max(k) * 0 + 27700 from points)) "
+                "from points",
                 f"insert into copies select k, {moved} from points",
                 "update copies set g = ST_Transform(g, 4326)"):
         cluster.query(f"select {moved} from points where k = 1")

@@ -30,3 +30,6 @@ update moved_spot set g = ST_Transform(g, 4326) where id % 2 = 0;
 select ST_SRID(m.g), count(*), max(ST_Distance(ST_Transform(m.g, 4326), s.g)) < 1e-6 from moved_spot m join spot s using (id) group by 1 order by 1;
 -- Beside a subquery.
 select count(*) from spot s where id < 500 and ST_X(ST_Transform(g, 27700)) > 0 and (select max(id) from moved_spot m where m.id = s.id + 1) % 2 = 0;
+-- A subquery that calls a library first runs for a late row.
+select count(ST_Transform(g, 27700)), sum(case when id > 300 then ST_SRID(ST_Transform(g, (select ST_SRID(ST_Transform(g, 2154)) from spot where id = 5))) end)
+from spot where id < 900;

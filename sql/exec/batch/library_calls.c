@@ -9,6 +9,7 @@
 #include "expr/guarded.h"
 #include "expr/property.h"
 #include "sql/exec/batch/batch_int.h"
+#include "sql/exec/sub_int.h"
 
 #define DEPTH_MAX    16u
 #define PASSES_MAX   8u
@@ -26,17 +27,29 @@ struct sql_library_calls {
 	uint32_t left, passes;  /* of the current window; `left` counts rows */
 	uint32_t skip, backoff; /* rows that get no dry run after a loss */
 	/* Of the dry run in progress: */
+	struct sql_operands ready; /* the `exprs` whose subqueries have run */
 	const struct sql_held_rows *rows;
 	uint32_t at, end, tried;
 };
 
-/* A subquery or a routine would keep, or act on, the failure of a dry call. */
+/* A subquery or a routine would keep, or act on, the failure of a dry call. A
+ * subquery without arguments is only a value once it has run. */
 static bool
 must_run_once(const struct expr *e, void *arg)
 {
 	(void)arg;
-	return e->node == EX_CALL && (sql_sub_of(e) || e->u.func->set ||
-					 !ex_only_computes(e->u.func));
+	if (sql_sub_of(e))
+		return e->n_args > 0;
+	return e->node == EX_CALL &&
+	       (e->u.func->set || !ex_only_computes(e->u.func));
+}
+
+static bool
+is_yet_to_run(const struct expr *e, void *x)
+{
+	const struct sql_sub *sub = sql_sub_of(e);
+
+	return sub && !sql_sub_state_of(x, sub)->value;
 }
 
 /* Takes each outermost call, or the conditional expression around it. If that
@@ -103,8 +116,8 @@ step_ev(void *arg, bool *more)
 		return NULL;
 	c->tried++;
 	arena_reset(c->scratch);
-	for (uint32_t i = 0; i < c->exprs.n; i++) {
-		struct err *e = ex_eval(&ctx, c->exprs.items[i], &v);
+	for (uint32_t i = 0; i < c->ready.n; i++) {
+		struct err *e = ex_eval(&ctx, c->ready.items[i], &v);
 
 		if (e && !sql_is_local_error(e))
 			return e;
@@ -156,6 +169,11 @@ run_pass(struct sql_library_calls *c, const struct sql_held_rows *rows,
 		c->left = c->window;
 	}
 	c->passes++;
+	c->ready.n = 0;
+	for (uint32_t k = 0; k < c->exprs.n; k++)
+		if (!sql_expr_any(c->exprs.items[k], is_yet_to_run, c->x))
+			sql_operands_add(
+			    c->x->arena, &c->ready, c->exprs.items[k]);
 	c->rows = rows;
 	c->at = i;
 	c->end = i + at_most(n - i, c->left);

@@ -349,9 +349,10 @@ bound_memory(uint64_t bytes)
 	if (bytes == bound.in_force)
 		return;
 	bound.in_force = bytes;
-	if (bytes && bound.at_start + bytes < limit.rlim_cur && !WITH_ASAN &&
-	    !WITH_TSAN)
+#if !WITH_ASAN && !WITH_TSAN
+	if (bytes && bound.at_start + bytes < limit.rlim_cur)
 		limit.rlim_cur = bound.at_start + bytes;
+#endif
 	(void)setrlimit(RLIMIT_AS, &limit);
 	*(void **)&set_new_handler =
 	    dlsym(RTLD_DEFAULT, "_ZSt15set_new_handlerPFvvE");

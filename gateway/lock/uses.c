@@ -7,6 +7,7 @@
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/partner_uses.h"
 #include "gateway/lock/tablelock.h"
+#include "gateway/lock/uses_int.h"
 #include "gateway/worker/lock_wait.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -15,32 +16,8 @@
 #define FEW_USES 16u
 /* How often a waiting session looks for the end of a gate's lease. */
 #define RECHECK_US 100000u
-/* Relations share so many records of ended transactions. */
-#define ENDED_SLOTS 1021u
 /* By then the nodes have decided a commit whose outcome was unknown. */
 #define DOUBT_US 60000000u
-
-/* The reads, writes or locks of one relation by one transaction. */
-struct access {
-	uint64_t first_portal; /* 0: there are none */
-	uint64_t first_statement, last_statement;
-	uint32_t savepoint; /* of the first one */
-};
-
-struct use {
-	uint32_t oid;
-	struct access read, write, lock;
-	struct access change;  /* as `write`, but without mere row locks */
-	struct access removal; /* of referenced keys */
-	/* Of a partition or a foreign key's child, by statements that would
-	 * lock or change its rows. */
-	struct access search, search_to_change;
-	uint64_t load_statement;   /* the last COPY */
-	uint64_t needed_statement; /* the last one that names it for its rows */
-	bool read_in_block, without_key, overtaken;
-	bool may_write_later; /* read with GW_TO_READ_THEN_WRITE */
-	bool passed_idle;     /* a lasting gate, whose owner was idle */
-};
 
 struct gate {
 	struct list link;
@@ -49,52 +26,6 @@ struct gate {
 	struct cl_users_get letter;
 	uint64_t expires_us;
 	bool lasting;
-};
-
-struct gw_worker_uses {
-	struct list sessions, gates;
-	struct cond changed;
-	/* By OID: at or above the snapshot and commit of each transaction above
-	 * READ COMMITTED that has used the relation and has ended. */
-	cl_stamp ended[ENDED_SLOTS];
-	uint64_t doubt_until_us; /* one of those may commit later */
-};
-
-struct gw_uses {
-	struct list link;
-	struct gw_worker *worker;
-	struct arena *arena;
-	struct gw_ops *ops;
-	const struct gw_uses_ops *session;
-	void *arg;
-
-	struct use *items;
-	uint32_t n, cap;
-	struct arena *index_arena;
-	struct map *index; /* positions from 1; NULL while the uses are few */
-
-	uint64_t statement;   /* counts the outermost ones */
-	uint64_t transaction; /* its first statement */
-	uint64_t portal;      /* 0 between statements */
-	uint32_t savepoint;
-	unsigned intent; /* of the running statement */
-	uint32_t gated;  /* gw_uses_take_gated */
-	bool in_snapshot;
-	bool timed_out; /* the transaction has passed a lasting gate for that */
-	/* The last session whose uncommitted change or lock the transaction has
-	 * passed where PostgreSQL waits; or 0. */
-	uint32_t passed_owner;
-
-	/* The ids of the gate at which it waits, and of one that its statement
-	 * may pass; or 0. */
-	uint64_t stopped_at, admitted_at;
-	uint32_t kept_out_by; /* the owner of that gate if it lasts, or 0 */
-	/* Renewals of that gate in a row that name the session as a victim. */
-	unsigned cycles_seen;
-	bool passes_lasting; /* for the rest of the statement */
-	const struct cl_lock_info *waits;
-	uint32_t n_waits;
-	uint64_t waits_since_us;
 };
 
 static struct gw_worker_uses *
@@ -130,12 +61,6 @@ void
 gw_uses_close(struct gw_uses *u)
 {
 	list_del(&u->link);
-}
-
-static uint32_t
-pid_of(const struct gw_uses *u)
-{
-	return cl_session_pid(u->ops->session);
 }
 
 /* ---- noting uses ---- */
@@ -1126,80 +1051,4 @@ gw_uses_serve(
 	}
 	if (found.n_users)
 		cl_msg_encode(answer, CL_MSG_USERS, &found);
-}
-
-void
-gw_uses_show_waits(
-    struct gw_uses *u, const struct cl_lock_info *waits, uint32_t n)
-{
-	u->waits = waits;
-	u->n_waits = n;
-	u->waits_since_us = world_mono_us(u->worker->world);
-	u->ops->wait_type = n ? "Lock" : NULL;
-	u->ops->wait_event = n ? "relation" : NULL;
-}
-
-struct page {
-	struct arena *arena;
-	struct cl_lock_list list;
-	uint32_t skip, cap;
-	size_t blocker_bytes;
-};
-
-static void
-add_lock(struct page *p, const struct gw_uses *u, struct cl_lock_info l)
-{
-	if (p->skip) {
-		p->skip--;
-		return;
-	}
-	p->list.more = p->list.n_locks == CL_OBJECTS_MAX ||
-		       p->blocker_bytes > CL_RELAY_BODY_MAX / 2;
-	if (p->list.more)
-		return;
-	l.pid = pid_of(u);
-	l.kind = CL_LOCK_ON_TABLE;
-	if (!l.granted)
-		l.waited_us =
-		    world_mono_us(u->worker->world) - u->waits_since_us;
-	p->blocker_bytes += l.blockers.len;
-	p->list.locks = arena_more(
-	    p->arena, p->list.locks, p->list.n_locks, &p->cap, sizeof l);
-	p->list.locks[p->list.n_locks++] = l;
-}
-
-static void
-add_uses(struct page *p, const struct gw_uses *u)
-{
-	for (uint32_t i = 0; i < u->n; i++) {
-		struct cl_lock_info l = {.id = u->items[i].oid, .granted = 1};
-
-		l.mode = CL_ACCESS_SHARE;
-		if (u->items[i].read.first_portal)
-			add_lock(p, u, l);
-		l.mode = u->items[i].change.first_portal ? CL_ROW_EXCLUSIVE
-							 : CL_ROW_SHARE_MODE;
-		if (u->items[i].write.first_portal)
-			add_lock(p, u, l);
-	}
-}
-
-void
-gw_uses_serve_list(
-    struct gw_worker *w, const struct cl_uses_get *m, struct buf *answer)
-{
-	struct page p = {.arena = answer->arena, .skip = m->skip};
-
-	LIST_FOREACH(at, &uses_of_worker(w)->sessions)
-	{
-		const struct gw_uses *u = LIST_ENTRY(at, struct gw_uses, link);
-
-		for (uint32_t i = 0; i < u->n_waits; i++)
-			if (u->waits[i].blockers.len)
-				add_lock(&p, u, u->waits[i]);
-		if (!m->only_waits)
-			add_uses(&p, u);
-	}
-	if (p.list.n_locks)
-		cl_msg_encode(answer, CL_MSG_LOCK_LIST, &p.list);
 }

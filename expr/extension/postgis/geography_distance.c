@@ -102,13 +102,66 @@ metres_between(const struct ex_ctx *ctx, const struct pair *p, double enough)
 				     near.places[1], NULL);
 }
 
+/* Appends the globes of those parts of g that come within `chord` of `other`.
+ */
+static void
+gather_near(struct buf *near, const struct geo *g,
+    const struct geo_globe *other, double chord)
+{
+	const struct geo_globe *globe;
+
+	guard_poll();
+	if (ex_geo_is_collection(g->kind)) {
+		for (uint32_t i = 0; i < g->n; i++)
+			gather_near(near, g->parts[i], other, chord);
+	} else if ((globe = ex_geo_globe(near->arena, g)) &&
+		   ex_geo_globe_nearest(globe, other, chord).chord <= chord) {
+		buf_put(near, &globe, sizeof globe);
+	}
+}
+
+/* The parts that are nearest on the sphere need not be so on the ellipsoid.
+ * This measures all that may be nearer than `metres`. */
+static double
+least_between_parts(
+    const struct ex_ctx *ctx, const struct pair *p, double metres)
+{
+	const struct geo_globe **parts[2];
+	double angle = metres / ex_geo_least_radius(p->surface);
+	size_t n[2];
+
+	for (int i = 0; i < 2; i++) {
+		struct buf near = {.arena = ctx->arena};
+
+		gather_near(&near, ex_geo_decode(ctx->arena, p->values[i]),
+		    globe_of(ctx, p->values[!i], !i),
+		    2 * sin(fmin(angle, M_PI) / 2));
+		parts[i] = (const struct geo_globe **)(void *)near.p;
+		n[i] = near.len / sizeof *parts[i];
+	}
+	for (size_t i = 0; i < n[0] * n[1]; i++) {
+		struct geo_nearest near = ex_geo_globe_nearest(
+		    parts[0][i / n[1]], parts[1][i % n[1]], 0);
+
+		metres =
+		    fmin(metres, ex_geo_geodesic(p->surface, near.places[0],
+				     near.places[1], NULL));
+	}
+	return metres;
+}
+
 double
 ex_geo_distance_on(const struct ex_ctx *ctx, struct geo_ellipsoid e,
     struct val x, struct val y)
 {
 	struct pair p = pair_on(e, x, y);
+	double metres = metres_between(ctx, &p, 0);
 
-	return metres_between(ctx, &p, 0);
+	if (metres > 0 && e.flattening > 0 &&
+	    (ex_geo_is_collection(ex_geo_head(x).kind) ||
+		ex_geo_is_collection(ex_geo_head(y).kind)))
+		return least_between_parts(ctx, &p, metres);
+	return metres;
 }
 
 struct err *

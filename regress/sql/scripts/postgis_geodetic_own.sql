@@ -56,6 +56,9 @@ select ST_AsText(ST_Centroid(holed), 3), ST_Covers(holed, holed), ST_Covers(hole
 from (select 'POLYGON((0 0,10 0,10 10,0 10,0 0),(1 1,4 1,4 4,1 4,1 1))'::geography holed,
     'POLYGON((0 0,10 0,10 10,0 10,0 0))'::geography whole) s;
 
+-- The point in the east is nearer on the sphere, and the one in the north on the spheroid.
+select round(ST_DistanceSpheroid('POINT(0 0)', 'MULTIPOINT(1 0,0 1.002)')), round(ST_DistanceSpheroid('POINT(0 0)', 'POINT(0 1.002)'));
+
 -- An edge between antipodes has a length, but no course.
 select state($$'POLYGON((-180 -90,180 -90,180 90,-180 90,-180 -90))'::geography$$), state($$'LINESTRING(1 1,10 20,-170 -20)'::geography$$),
     round(ST_Length('LINESTRING(0 0,180 0)'::geography)), round(ST_LengthSpheroid('LINESTRING(0 0,180 0,0 0)', 'SPHEROID["x",1000,0]'));

@@ -1,4 +1,5 @@
 /* Building and walking geometries in memory. */
+#include <float.h>
 #include <math.h>
 #include <string.h>
 
@@ -211,8 +212,13 @@ ex_geo_circle(
 
 	if (!ex_geo_same_place(arc[0], arc[2])) {
 		double a2 = ax * ax + ay * ay, b2 = bx * bx + by * by;
+		/* Points on a line can miss it by the rounding of their
+		 * coordinates. */
+		double noise = 4 * DBL_EPSILON *
+			       (fabs(arc[0].x) + fabs(arc[0].y)) *
+			       (sqrt(a2) + sqrt(b2));
 
-		if (twice_area == 0)
+		if (fabs(twice_area) <= noise)
 			return false;
 		dx = (a2 * by - b2 * ay) / (2 * twice_area);
 		dy = (b2 * ax - a2 * bx) / (2 * twice_area);

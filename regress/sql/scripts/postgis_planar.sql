@@ -64,3 +64,5 @@ select id, t(center), round(radius::numeric, 6), round(ST_Area(ST_MinimumBoundin
 select t(ST_CurveToLine('CIRCULARSTRING(5 0 0,4 3 10,-3 4 40)', tol, kind, flags))
   from (values (2, 0, 0), (3, 0, 1), (3, 0, 3), (0.2, 1, 0), (0.7, 2, 0), (7, 2, 0)) v (tol, kind, flags);
 select id, GeometryType(ST_CurveToLine(g)), ST_NPoints(ST_CurveToLine(g)) from curved order by id;
+-- These points miss their line only by rounding.
+select Box2D('CIRCULARSTRING(10 50.01,9.97 50.04,10.04 49.97)'::geometry) && 'POINT(9 50)'::geometry;

@@ -2,6 +2,7 @@
  * the reader. Each value that is accepted goes through all writers. */
 #include "base/guard.h"
 #include "expr/extension/postgis/postgis.h"
+#include "expr/extension/postgis/projection.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -16,6 +17,7 @@ static const char *const readers[] = {"postgis.st_geomfromewkt",
 enum {
 	SPHEROID_TEXT = STORED_FORMS + sizeof readers / sizeof *readers,
 	SPHEROID_BINARY,
+	PROJ_TEXT,
 	FORMS
 };
 
@@ -99,13 +101,28 @@ read_value(const struct input *in, struct val *v)
 	       !v->null;
 }
 
+/* What skaidb itself reads of a coordinate system's text. */
+static void
+check_proj_text(struct arena *a, const char *text)
+{
+	struct geo_point place = {9, 50, 0, 0};
+	struct geo_utm utm;
+
+	ASSERT(!ex_geo_names_path(text) || strchr(text, '/'));
+	ASSERT(ex_geo_names_path(arena_printf(a, "%s +nadgrids=./grid", text)));
+	if (ex_geo_utm_recognize(text, &utm))
+		(void)ex_geo_utm_apply(&utm, ex_geo_new_point(a, place, NULL));
+}
+
 static struct err *
 run(void *arg)
 {
 	const struct input *in = arg;
 	struct val v;
 
-	if (read_value(in, &v))
+	if (in->form == PROJ_TEXT)
+		check_proj_text(in->arena, arena_cstr(in->arena, in->bytes));
+	else if (read_value(in, &v))
 		check_value(in->arena, v);
 	return NULL;
 }

@@ -137,10 +137,8 @@ file_refused(struct arena *a)
 	    "It may name a grid in PROJ's data directory, without a path.");
 }
 
-/* PROJ opens some grids only for a point that needs them. This refuses the
- * usual ways to write a path at once. */
-static bool
-names_path(const char *text)
+bool
+ex_geo_names_path(const char *text)
 {
 	static const char *const keys[] = {
 	    "init=", "grids=", "file=", "model="};
@@ -192,7 +190,7 @@ static struct err *
 take_text(struct arena *a, struct cur *recipe, const char **out)
 {
 	*out = arena_cstr(a, cur_lenstr(recipe));
-	return names_path(*out) ? file_refused(a) : NULL;
+	return ex_geo_names_path(*out) ? file_refused(a) : NULL;
 }
 
 static struct err *

@@ -21,6 +21,10 @@ struct geo_shortcut {
 	struct geo_utm utm;
 };
 
+/* Whether a system's text has a path in one of the usual forms. It is refused
+ * at once, since PROJ opens some grids only for a point that needs them. */
+bool ex_geo_names_path(const char *text);
+
 /* Changes the coordinates of g, but not its SRID. The east or longitude axis
  * comes first. Fails with 22023 for a point outside the domain, and for a text
  * that is invalid or names a file outside PROJ's own data. `known` may be NULL.

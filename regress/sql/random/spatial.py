@@ -6,6 +6,7 @@ import collections
 import os
 import random
 import re
+import string
 import sys
 import time
 from pathlib import Path
@@ -19,7 +20,7 @@ from geo.rules import Rules
 DATABASE = "spatial_tester"
 RESTART_SECONDS = 60
 MISSING, SYNTAX = "42883", "22P02"
-NAMES = "abcdefghijklm"  # of the arguments in a condition
+NAMES = string.ascii_lowercase  # of the arguments in a condition
 CONDITIONS = Path(__file__).parent / "geo" / "conditions.sql"
 
 
@@ -58,9 +59,14 @@ class Server:
             self.cursor = self.connect(DATABASE)
             return Answer(None, "lost", "the connection was lost")
 
+    def evaluate(self, sql):
+        """Tries twice, because another session may have crashed the server."""
+        answer = self.ask(sql)
+        return self.ask(sql) if answer.sqlstate == "lost" else answer
+
     def has(self, f):
         """Without this test, a cast could lead to the function for another type."""
-        return not f.types or self.ask(
+        return not f.types or self.evaluate(
             f"select 1 from pg_proc where proname = '{f.name}' "
             f"and proargtypes[0] = '{f.types[0]}'::regtype").rows
 
@@ -69,22 +75,22 @@ class Server:
         def value(answer):
             values = [self.cursor.mogrify(f"%s::text::{f.result}", [row]).decode()
                       for row in answer.rows or [None]]
-            if f.returns_set and f.result == "geometry":
+            if f.kind == "w" or f.returns_set and f.result == "geometry":
                 return f"array[{', '.join(values)}]"
             return values[0] if f.result != "record" else "null"
 
         arguments = call.arguments + [
-            f"null::{name}" for name in f.types[len(call.arguments):]]
+            f"null::{name}" for name in f.types[len(call.arguments):]] + ["null"]
         again = f"({shapes.pruned(call.sql)})::{f.result}"
         again = again if "again" in condition else "null"
         condition = condition.replace("called(", f"{f.name}(")
-        return self.ask(
+        return self.evaluate(
             f"select {condition} from (select {value(ours)}, {value(theirs)}, {again}, "
             f"{call.region[0]}, {call.region[1]}, {', '.join(arguments)} offset 0) "
             f"v (ours, theirs, again, lon, lat, {', '.join(NAMES[:len(arguments)])})")
 
     def same_points(self, x, y):
-        return self.ask(f"select same_points('{x}', '{y}')").rows == [True]
+        return self.evaluate(f"select same_points('{x}', '{y}')").rows == [True]
 
     def shown(self, answer):
         if answer.rows is None:
@@ -132,14 +138,18 @@ class Tester:
         else:
             self.findings[calls.signature(f), kind].append(description + "".join(notes))
 
+    def record_error(self, f, kind, call, ours):
+        description = f"{call.sql}\n    ours: {ours.sqlstate} {ours.message}"
+        if not self.rules.accepts(f.name, kind, description):
+            self.findings[calls.signature(f), kind].append(description)
+
     def compare(self, f, call):
         """Returns false if PostGIS lacks the function."""
         ours, sql = self.ours.ask(call.sql), call.sql
         if self.args.extreme:
             self.counts["calls"] += len(ours.rows) if call.rows and ours.rows else 1
             if kind := answers.fault_of_error(ours):
-                self.findings[calls.signature(f), kind].append(
-                    f"{call.sql}\n    ours: {ours.sqlstate} {ours.message}")
+                self.record_error(f, kind, call, ours)
             return True
         if ours.sqlstate != SYNTAX and self.rules.of("prune", f.name):
             sql = shapes.pruned(sql)
@@ -167,11 +177,14 @@ class Tester:
             self.compare(f, row)
         if ours.rows is None and (errors == self.counts["errors"]
                                   or answers.fault_of_error(ours) in ("crash", "slow")):
-            self.findings[calls.signature(f), "rows"].append(
-                f"{call.sql}\n    ours: {ours.sqlstate} {ours.message}")
+            self.record_error(f, "rows", call, ours)
 
     def test(self, f):
         r = random.Random(f"{self.args.seed} {calls.signature(f)}")
+        if self.args.extreme:
+            may_be_slow = self.rules.accepts(f.name, "slow", "")
+            self.ours.ask(f"select set_config('statement_timeout', "
+                          f"'{'200ms' if may_be_slow else '10s'}', false)")
         goal, known = self.counts["calls"] + self.args.calls, False
         for attempt in range(2 * self.args.calls * bool(self.theirs.has(f))):
             known |= self.compare(f, calls.call(

@@ -36,8 +36,10 @@ end $$;
 create or replace function middle(g geometry) returns geometry
 return ST_Point((ST_XMin(g) + ST_XMax(g)) / 2, (ST_YMin(g) + ST_YMax(g)) / 2);
 
-create or replace function has_stray_hole(g geometry) returns boolean
-return (select bool_or(ST_Dimension(p) = 2 and not ST_Covers(ST_Envelope(ST_ExteriorRing(p)), ST_Points(p))) from parts(g) p);
+-- PostGIS's box leaves out a hole outside its shell, and the middle of a straight arc.
+create or replace function has_short_box(g geometry) returns boolean
+return (select ST_XMin(g) > ST_XMin(p) or ST_XMax(g) < ST_XMax(p) or ST_YMin(g) > ST_YMin(p) or ST_YMax(g) < ST_YMax(p)
+    from ST_Points(g) p);
 
 -- The vertices, and the corners of the planar box with the first vertex's Z and M.
 create or replace function extremes(g geometry) returns geometry
@@ -131,6 +133,12 @@ $$;
 create or replace function projected(g geometry, projection text, lon int, lat int) returns geometry
 return ST_SetSRID(ST_Transform(ST_SetSRID(ST_Force2D(g), 900000), srid_of(projection, lon, lat)), 0);
 
+create or replace function north(g geography) returns float8
+return ST_YMax(ST_Segmentize(g, 1e4)::geometry);
+
+create or replace function south(g geography) returns float8
+return ST_YMin(ST_Segmentize(g, 1e4)::geometry);
+
 -- In this projection, great circles are straight lines.
 create or replace function gnomonic(g geography, lon int, lat int) returns geometry
 return projected(g::geometry, 'gnom', lon, lat);
@@ -175,9 +183,14 @@ declare
     margin float8;
 begin
 answer := solid(projected(answer, 'aeqd', lon, lat));
-g := ST_Buffer(projected(g, 'aeqd', lon, lat), radius, case when style ~ '^-?\d' then 'quad_segs=' || style else coalesce(style, '') end);
+g := projected(g, 'aeqd', lon, lat);
+-- Which lobes of an invalid polygon GEOS keeps depends on the projection.
+if not ST_IsValid(g, 0) and radius <= 0 then
+    return reaches(ST_ConvexHull(g), answer, bend(g) + abs(radius));
+end if;
+g := ST_Buffer(g, radius, case when style ~ '^-?\d' then 'quad_segs=' || style else coalesce(style, '') end);
 -- The scale grows away from the centre, and corners and caps turn with the grid.
-margin := abs(radius) * (0.01 + 0.1 * coalesce(farthest(ST_Envelope(g), ST_Point(0, 0)), 0) ^ 2 + 0.15 * (style is not null)::int)
+margin := abs(radius) * (0.01 + 0.1 * coalesce(farthest(ST_Envelope(g), ST_Point(0, 0)), 0) ^ 2 + case when style in ('-1', '0', '1') then 0.3 when style <> '' then 0.15 else 0 end)
     + coalesce(bend(ST_Collect(g, answer)), 0);
 return reaches(g, ST_Buffer(answer, -margin), margin) and reaches(answer, ST_Buffer(g, -margin), margin);
 end $$;

@@ -41,12 +41,12 @@ class Rules:
     def tolerance(self, function):
         return float([*self.of("tolerance", function), 1e-9][0])
 
-    def accepts(self, function, kind, description, holds):
-        """`holds` evaluates a condition in SQL."""
+    def accepts(self, function, kind, description, holds=None):
+        """`holds` evaluates a condition in SQL; without it, none holds."""
         for rest in self.of("accept", function):
             rest, _, condition = rest.partition(" where ")
             kinds, *pattern = rest.split(None, 1)
             if (kind in kinds.split(",") and re.search("".join(pattern), description)
-                    and (not condition or holds(condition))):
+                    and (not condition or holds and holds(condition))):
                 return True
         return False

@@ -3,6 +3,7 @@
  * none of skaidb's libraries, so that their changes do not make it run again.
  */
 #include <proj.h>
+#include <proj_experimental.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,15 +73,110 @@ wkt_of(PJ_CONTEXT *proj, const PJ *crs)
 	return fits(wkt) ? wkt : "";
 }
 
-/* Readers of the older syntax, such as proj4js, do not expect +type=crs. */
+/* Returns the first of PROJ's ways to WGS 84 that is a Helmert transformation.
+ * PROJ puts those first that hold in the widest area. */
+static PJ *
+widest_shift(PJ_CONTEXT *proj, const PJ *geodetic, const PJ *wgs84)
+{
+	PJ_OPERATION_FACTORY_CONTEXT *rules =
+	    proj_create_operation_factory_context(proj, NULL);
+	PJ_OBJ_LIST *list;
+	PJ *way = NULL;
+	double values[7];
+
+	proj_operation_factory_context_set_spatial_criterion(
+	    proj, rules, PROJ_SPATIAL_CRITERION_PARTIAL_INTERSECTION);
+	proj_operation_factory_context_set_grid_availability_use(
+	    proj, rules, PROJ_GRID_AVAILABILITY_IGNORED);
+	proj_operation_factory_context_set_allow_use_intermediate_crs(
+	    proj, rules, PROJ_INTERMEDIATE_CRS_USE_NEVER);
+	list = proj_create_operations(proj, geodetic, wgs84, rules);
+	for (int i = 0; list && !way && i < proj_list_get_count(list); i++) {
+		way = proj_list_get(proj, list, i);
+		if (!proj_coordoperation_get_towgs84_values(
+			proj, way, values, 7, false))
+			way = proj_destroy(way);
+	}
+	proj_list_destroy(list);
+	proj_operation_factory_context_destroy(rules);
+	return way;
+}
+
+/* Returns a new text with the "+towgs84=... " of a bound system, or NULL. */
+static char *
+shift_in(PJ_CONTEXT *proj, PJ *bound)
+{
+	const char *text =
+	    bound ? proj_as_proj_string(proj, bound, PJ_PROJ_4, NULL) : NULL;
+	const char *at = text ? strstr(text, "+towgs84=") : NULL;
+	char *shift = at ? strndup(at, strcspn(at, " ") + 1) : NULL;
+
+	proj_destroy(bound);
+	return shift;
+}
+
+/* PROJ binds a system by itself only if there is a single way. */
+static char *
+find_shift(PJ_CONTEXT *proj, const PJ *geodetic)
+{
+	char *shift = shift_in(
+	    proj, proj_crs_create_bound_crs_to_WGS84(proj, geodetic, NULL));
+	PJ *wgs84, *way;
+
+	if (shift)
+		return shift;
+	wgs84 = proj_create_from_database(
+	    proj, "EPSG", "4326", PJ_CATEGORY_CRS, false, NULL);
+	if ((way = widest_shift(proj, geodetic, wgs84)))
+		shift = shift_in(proj,
+		    proj_crs_create_bound_crs(proj, geodetic, wgs84, way));
+	proj_destroy(way);
+	proj_destroy(wgs84);
+	return shift;
+}
+
+/* A search takes milliseconds, so all systems on one geodetic system share it.
+ */
+static const char *
+shift_of(PJ_CONTEXT *proj, const PJ *crs)
+{
+	static struct {
+		bool searched;
+		char *text;
+	} shifts[SRID_MAX + 1];
+	PJ *geodetic = proj_crs_get_geodetic_crs(proj, crs);
+	const char *code = geodetic ? proj_get_id_code(geodetic, 0) : NULL;
+	long srid = code ? strtol(code, NULL, 10) : 0;
+
+	if (srid < 0 || srid > SRID_MAX)
+		srid = 0;
+	if (srid && !shifts[srid].searched) {
+		shifts[srid].searched = true;
+		shifts[srid].text = find_shift(proj, geodetic);
+	}
+	proj_destroy(geodetic);
+	return shifts[srid].text ? shifts[srid].text : "";
+}
+
+/* Readers of the older syntax, such as proj4js, do not expect +type=crs. They
+ * need the shift to WGS 84, unless the text names a datum or a grid. */
 static void
 put_proj_text(FILE *out, PJ_CONTEXT *proj, const PJ *crs)
 {
 	const char *text = proj_as_proj_string(proj, crs, PJ_PROJ_4, NULL);
 	const char *type = fits(text) ? strstr(text, "+type=crs") : NULL;
+	const char *tail;
 
-	if (type)
-		fprintf(out, "%.*s", (int)(type - text), text);
+	if (!type)
+		return;
+	if (!(tail = strstr(text, "+units=")) &&
+	    !(tail = strstr(text, "+no_defs")))
+		tail = type;
+	fprintf(out, "%.*s%s%.*s", (int)(tail - text), text,
+	    strstr(text, "+datum=") || strstr(text, "+nadgrids=")
+		? ""
+		: shift_of(proj, crs),
+	    (int)(type - tail), tail);
 }
 
 static void

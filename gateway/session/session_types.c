@@ -221,17 +221,18 @@ outline_ev(void *arg, struct str bytes)
 
 /* Other fibers of the thread have no hook, or one that is not a session's. */
 static struct err *
-read_system_ev(struct arena *a, int32_t srid, struct geo_system *out)
+read_system_ev(
+    struct arena *a, int32_t srid, struct str name, struct geo_system *out)
 {
 	const struct ex_user_types *hook = ex_user_types();
 	struct gw_types *t;
 
 	if (!hook || hook->outline != outline_ev)
-		return ex_geo_no_session(a, srid);
+		return ex_geo_no_session(a, srid, name);
 	t = hook->arg;
 	if (!t->systems)
 		t->systems = gw_spatial_systems_new(t->session);
-	return gw_spatial_system(t->systems, a, srid, out);
+	return gw_spatial_system(t->systems, a, srid, name, out);
 }
 
 void

@@ -11,7 +11,7 @@
 /* After so many rows, the cache starts again. */
 #define CACHED_MAX 256u
 
-enum { AUTH_NAME, AUTH_SRID, SRTEXT, PROJ4TEXT, COLUMNS };
+enum { SRID, AUTH_NAME, AUTH_SRID, SRTEXT, PROJ4TEXT, COLUMNS };
 
 struct entry {
 	struct geo_system system;
@@ -22,7 +22,7 @@ struct entry {
 struct gw_spatial_systems {
 	struct gw_session *session;
 	struct arena *arena;
-	struct map *entries; /* by SRID */
+	struct map *entries; /* by key_of */
 	size_t added;
 };
 
@@ -42,7 +42,7 @@ static const struct cl_table *
 find_table(const struct sql_env *env, uint32_t columns[COLUMNS])
 {
 	static const char *const names[COLUMNS] = {
-	    "auth_name", "auth_srid", "srtext", "proj4text"};
+	    "srid", "auth_name", "auth_srid", "srtext", "proj4text"};
 	const struct cl_object *o = cl_find_name(env->catalog, CL_TABLE,
 	    sql_member_schema(env, ex_extension_named(STR("postgis"))),
 	    STR("spatial_ref_sys"));
@@ -54,8 +54,9 @@ find_table(const struct sql_env *env, uint32_t columns[COLUMNS])
 		return NULL;
 	for (int i = 0; i < COLUMNS; i++) {
 		c = cl_table_column(t, str_c(names[i]));
-		if (!c || (i == AUTH_SRID ? c->type != EX_INT4
-					  : !ex_is_plain_text(c->type)))
+		if (!c ||
+		    (i == SRID || i == AUTH_SRID ? c->type != EX_INT4
+						 : !ex_is_plain_text(c->type)))
 			return NULL;
 		columns[i] = c->id;
 	}
@@ -63,9 +64,10 @@ find_table(const struct sql_env *env, uint32_t columns[COLUMNS])
 }
 
 static struct entry
-entry_of(struct arena *a, int32_t srid, const struct val *row)
+entry_of(struct arena *a, const struct val *row)
 {
-	struct entry e = {.system.exists = true};
+	const int32_t srid = (int32_t)row[SRID].u.i;
+	struct entry e = {.system = {.exists = true, .srid = srid}};
 	struct str authority = row[AUTH_NAME].u.s;
 
 	if (!row[AUTH_NAME].null && !row[AUTH_SRID].null) {
@@ -83,11 +85,35 @@ entry_of(struct arena *a, int32_t srid, const struct val *row)
 	return e;
 }
 
-/* It reads by key and not by a query, because the caller may be binding a
- * statement, building an index or rewriting a table. */
+/* Finds the row of that name that has the least SRID. */
+static struct err *
+search(struct sql_source *src, struct arena *a, const struct sql_get_req *what,
+    struct str name, struct entry *out)
+{
+	const struct sql_scan_req req = {.read = what->read};
+	struct sql_scan *scan;
+	struct sql_row row;
+	struct err *e;
+	bool more;
+
+	TRY(src->ops->scan_open(src, a, &req, &scan));
+	while (!(e = src->ops->scan_next(scan, a, &row, &more)) && more) {
+		struct entry next = entry_of(a, row.vals);
+
+		if (str_ieq(next.system.texts[GEO_BY_AUTHORITY], name) &&
+		    (!out->system.exists ||
+			next.system.srid < out->system.srid))
+			*out = next;
+	}
+	src->ops->scan_close(scan);
+	return e;
+}
+
+/* It reads from the source and not by a query, because the caller may be
+ * binding a statement, building an index or rewriting a table. */
 static struct err *
 read_row(struct gw_session *s, const struct sql_env *env, struct arena *a,
-    int32_t srid, struct entry *out)
+    int32_t srid, struct str name, struct entry *out)
 {
 	const struct gw_overlay_rules rules = {.applied = GW_AT_COMMIT};
 	uint32_t columns[COLUMNS];
@@ -119,12 +145,14 @@ read_row(struct gw_session *s, const struct sql_env *env, struct arena *a,
 	src = s->overlay
 		  ? gw_overlay_source_new(a, own, s->overlay, &rules, env)
 		  : gw_source_new(a, own);
+	if (name.len)
+		return search(src, a, &req, name, out);
 	buf_init(&key, a);
 	TRY(ex_table_key(a, req.table, &pk, &key));
 	TRY(src->ops->get(
 	    src, a, &req, (struct str[]){buf_view(&key)}, 1, &row, &found));
 	if (found)
-		*out = entry_of(a, srid, row.vals);
+		*out = entry_of(a, row.vals);
 	return NULL;
 }
 
@@ -135,8 +163,16 @@ copy_texts(struct arena *a, struct geo_system *s)
 		s->texts[i] = arena_str(a, s->texts[i]);
 }
 
+/* The prefix makes the key of a name longer than that of an SRID. */
+static struct str
+key_of(struct arena *a, const int32_t *srid, struct str name)
+{
+	return name.len ? str_c(arena_printf(a, "name %.*s", STR_FMT(name)))
+			: MAP_KEY(srid);
+}
+
 static const struct entry *
-remember(struct gw_spatial_systems *c, int32_t srid, struct entry e)
+remember(struct gw_spatial_systems *c, struct str key, struct entry e)
 {
 	struct entry *kept;
 
@@ -148,13 +184,13 @@ remember(struct gw_spatial_systems *c, int32_t srid, struct entry e)
 	e.statement = c->session->statements_run;
 	copy_texts(c->arena, &e.system);
 	kept = arena_dup(c->arena, &e, sizeof e);
-	map_put(c->entries, MAP_KEY(&srid), kept);
+	map_put(c->entries, key, kept);
 	return kept;
 }
 
 static struct err *
 fetch(struct gw_spatial_systems *c, struct arena *a, int32_t srid,
-    const struct entry **out)
+    struct str name, const struct entry **out)
 {
 	struct gw_session *s = c->session;
 	/* A request must not be abandoned halfway. */
@@ -166,10 +202,12 @@ fetch(struct gw_spatial_systems *c, struct arena *a, int32_t srid,
 	struct err *e;
 
 	gw_session_env(s, pinned, &env.ex, env.path, &env.sql);
-	if ((e = read_row(s, &env.sql, scratch, srid, &read)))
+	if ((e = read_row(s, &env.sql, scratch, srid, name, &read)))
 		e = err_copy(a, e);
 	else
-		*out = read.system.exists ? remember(c, srid, read) : NULL;
+		*out = read.system.exists || name.len
+			   ? remember(c, key_of(a, &srid, name), read)
+			   : NULL;
 	arena_free(scratch);
 	cl_catalog_unref(pinned);
 	guard_resume(guard);
@@ -178,13 +216,13 @@ fetch(struct gw_spatial_systems *c, struct arena *a, int32_t srid,
 
 struct err *
 gw_spatial_system(struct gw_spatial_systems *c, struct arena *a, int32_t srid,
-    struct geo_system *out)
+    struct str name, struct geo_system *out)
 {
-	const struct entry *e = map_get(c->entries, MAP_KEY(&srid));
+	const struct entry *e = map_get(c->entries, key_of(a, &srid, name));
 
 	if (!e ||
 	    !(e->is_standard || e->statement == c->session->statements_run))
-		TRY(fetch(c, a, srid, &e));
+		TRY(fetch(c, a, srid, name, &e));
 	*out = e ? e->system : (struct geo_system){0};
 	copy_texts(a, out);
 	return NULL;

@@ -11,8 +11,9 @@
 struct gw_session;
 
 struct gw_spatial_systems *gw_spatial_systems_new(struct gw_session *s);
-/* Reads the newest row, with the transaction's own writes. Can yield. */
+/* Reads the newest row, with the transaction's own writes. The arguments are
+ * those of a geo_system_reader. Can yield. */
 struct err *gw_spatial_system(struct gw_spatial_systems *c, struct arena *a,
-    int32_t srid, struct geo_system *out) MUST_USE;
+    int32_t srid, struct str name, struct geo_system *out) MUST_USE;
 
 #endif

@@ -391,6 +391,28 @@ def a_dump_comes_from_postgresql_and_goes_back():
 
 
 @claim
+def a_dump_keeps_a_grant_on_all_functions_both_ways():
+    def granted(kind):
+        db = with_everything(kind)
+        db("grant execute on all functions in schema public to pg_monitor")
+        return db
+
+    holders = """select distinct proname from pg_proc, aclexplode(proacl)
+                 where proname in ('st_3ddwithin', 'st_union', 'find_srid')
+                   and grantee = 'pg_monitor'::regrole order by 1"""
+    source = granted("postgresql")
+    here = dump_into(source, empty_database())
+    # Each signature of this copy is also one of the PostGIS that is installed.
+    back = dump_into(here, empty_database("postgresql"))
+    own = granted("skaidb")
+    for copy in here, back, dump_into(own, empty_database()):
+        equal(copy(holders), source(holders))
+    equal(own("""select proname from pg_proc, aclexplode(proacl)
+                 where proname ~ '^_postgis_|^(box.d|spheroid)_(recv|send)'
+                   and grantee = 'pg_monitor'::regrole"""), [])
+
+
+@claim
 def templates_and_backups_keep_the_extension():
     with Cluster(1, 1) as own, tempfile.TemporaryDirectory() as scratch:
         backup = os.path.join(scratch, "backup")

@@ -4,7 +4,9 @@
 
 #include "expr/extension/postgis/ellipsoid.h"
 #include "expr/extension/postgis/geography.h"
+#include "expr/extension/postgis/postgis.h"
 #include "expr/extension/postgis/reference_system.h"
+#include "expr/extension/postgis/typmod.h"
 
 static _Thread_local geo_system_reader *system_reader;
 
@@ -15,26 +17,34 @@ ex_geo_use_system_reader(geo_system_reader *reader)
 }
 
 struct err *
-ex_geo_no_session(struct arena *a, int32_t srid)
+ex_geo_no_session(struct arena *a, int32_t srid, struct str name)
 {
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "SRID %d cannot be looked up in spatial_ref_sys in this context",
-	    srid);
+	    "%s cannot be looked up in spatial_ref_sys in this context",
+	    name.len ? arena_cstr(a, name) : arena_printf(a, "SRID %d", srid));
 }
 
 struct err *
 ex_geo_system(struct arena *a, int32_t srid, struct geo_system *out)
 {
 	*out = (struct geo_system){
-	    .exists = srid == GEO_SRID_WGS84 || srid == GEO_SRID_WEB_MERCATOR};
+	    .exists = srid == GEO_SRID_WGS84 || srid == GEO_SRID_WEB_MERCATOR,
+	    .srid = srid};
 	if (out->exists) {
 		out->texts[GEO_BY_AUTHORITY] = srid == GEO_SRID_WGS84
 						   ? STR("EPSG:4326")
 						   : STR("EPSG:3857");
 		return NULL;
 	}
-	return system_reader ? system_reader(a, srid, out)
-			     : ex_geo_no_session(a, srid);
+	return system_reader ? system_reader(a, srid, STR(""), out)
+			     : ex_geo_no_session(a, srid, STR(""));
+}
+
+struct err *
+ex_geo_system_named(struct arena *a, struct str name, struct geo_system *out)
+{
+	return system_reader ? system_reader(a, 0, name, out)
+			     : ex_geo_no_session(a, 0, name);
 }
 
 struct err *
@@ -114,11 +124,65 @@ ex_geo_need_geographic(struct arena *a, int32_t srid)
 struct err *
 ex_geo_ellipsoid(struct arena *a, int32_t srid, struct geo_ellipsoid *out)
 {
+	struct geo_system s;
+
 	if (ex_geo_known_ellipsoid(srid, out))
 		return NULL;
 	TRY(ex_geo_need_geographic(a, srid));
+	TRY(ex_geo_system(a, srid, &s));
+	if (ex_geo_described_ellipsoid(a, &s, out))
+		return NULL;
 	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
-	    "measuring a geography in the user-defined system %d is not "
-	    "supported",
-	    srid);
+	    "the ellipsoid of SRID %d is unknown or not supported", srid);
+}
+
+static bool
+is_user_defined(int64_t srid)
+{
+	return srid > 0 && srid <= GEO_SRID_MAX && !range_of((int32_t)srid);
+}
+
+static bool
+is_spatial(uint32_t type)
+{
+	return type == EX_GEOMETRY || type == EX_GEOGRAPHY;
+}
+
+/* Whether a constant, a modifier or an argument in e gives a user's SRID. */
+static bool
+shows_user_system(const struct expr *e)
+{
+	const struct expr *last = e->n_args ? e->args[e->n_args - 1] : NULL;
+
+	if (!is_spatial(e->type))
+		return false;
+	if (e->node == EX_CONST)
+		return !e->u.con.null &&
+		       is_user_defined(ex_geo_head(e->u.con).srid);
+	if (e->typmod > 0 &&
+	    is_user_defined(ex_geo_typmod_parts(e->typmod).srid))
+		return true;
+	if (e->node == EX_CALL && last && last->node == EX_CONST &&
+	    last->type == EX_INT4 && !last->u.con.null &&
+	    (strcmp(e->u.func->name, "postgis.st_setsrid") == 0 ||
+		strcmp(e->u.func->name, "postgis.st_point") == 0))
+		return is_user_defined(last->u.con.u.i);
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (shows_user_system(e->args[i]))
+			return true;
+	return false;
+}
+
+bool
+ex_geo_measure_reads_systems(const struct expr *e)
+{
+	if (e->node != EX_CALL || !(e->u.func->properties & EX_BY_HOST) ||
+	    !e->n_args ||
+	    (e->type != EX_GEOGRAPHY && e->args[0]->type != EX_GEOGRAPHY &&
+		e->u.func->id != GEO_FN_DISTANCE_SPHERE))
+		return false;
+	for (uint32_t i = 0; i < e->n_args; i++)
+		if (shows_user_system(e->args[i]))
+			return true;
+	return false;
 }

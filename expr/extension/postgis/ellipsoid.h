@@ -49,8 +49,18 @@ bool ex_geo_known_ellipsoid(int32_t srid, struct geo_ellipsoid *out);
 /* Fails with 22023 unless the system is one of longitude and latitude. For a
  * system that a user has defined, it can wait (reference_system.h). */
 struct err *ex_geo_need_geographic(struct arena *a, int32_t srid) MUST_USE;
-/* As ex_geo_known_ellipsoid. Fails with 0A000 for a user's system. */
+/* Finds the ellipsoid of any such system, and can wait likewise. */
 struct err *ex_geo_ellipsoid(
     struct arena *a, int32_t srid, struct geo_ellipsoid *out) MUST_USE;
+/* Returns false if the texts give no usable ellipsoid (ellipsoid_text.c). */
+struct geo_system;
+bool ex_geo_described_ellipsoid(
+    struct arena *a, const struct geo_system *s, struct geo_ellipsoid *out);
+
+#define GEO_FN_DISTANCE_SPHERE 2203010u
+/* Whether e is a call that needs the ellipsoid of a user's system, as far as
+ * its arguments show. */
+struct expr;
+bool ex_geo_measure_reads_systems(const struct expr *e);
 
 #endif

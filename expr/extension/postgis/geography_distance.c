@@ -359,8 +359,8 @@ static const struct ex_func funcs[] = {
 	FN_NAMES("", "", "use_spheroid"), FN_DEFAULTS("true")},
     {OF_TWO(2203009, "st_shortestline", shortest_line, GEOGRAPHY, EX_BOOL),
 	FN_NAMES("", "", "use_spheroid"), FN_DEFAULTS("true")},
-    {GEO_FN(EX_BY_HOST, 2203010, "st_distancesphere", distance_sphere, FLOAT8,
-	 GEOMETRY, GEOMETRY),
+    {GEO_FN(EX_BY_HOST, GEO_FN_DISTANCE_SPHERE, "st_distancesphere",
+	 distance_sphere, FLOAT8, GEOMETRY, GEOMETRY),
 	.wants_call = true, FN_NAMES("geom1", "geom2")},
 };
 GEO_AREA(geography_distance);

@@ -217,9 +217,9 @@ ex_geo_read_geojson(
 	TRY(read_geometry(a, root, 1, &has_z, out));
 	crs = member(root, "crs");
 	name = member(member(crs, "properties"), "name");
-	(*out)->srid = name && member(crs, "type")
-			   ? ex_geo_srid_named(name->text)
-			   : default_srid;
+	(*out)->srid = default_srid;
+	if (name && member(crs, "type"))
+		TRY(ex_geo_srid_named(a, name->text, false, &(*out)->srid));
 	(*out)->has_z = has_z;
 	return NULL;
 }
@@ -485,9 +485,12 @@ static const struct ex_func funcs[] = {
 	FN_DEFAULTS("", "9", "false", "")},
     FN_IS(EX_BY_HOST, 2200312, "postgis.json", to_json, EX_JSON, GEOM),
     FN_IS(EX_BY_HOST, 2200313, "postgis.jsonb", to_json, EX_JSONB, GEOM),
-    FN(2200306, "postgis.st_geomfromgeojson", from_geojson, GEOM, EX_TEXT),
-    FN(2200307, "postgis.st_geomfromgeojson", from_geojson, GEOM, EX_JSON),
-    FN(2200308, "postgis.st_geomfromgeojson", from_geojson, GEOM, EX_JSONB),
+    FN_IS(EX_BY_HOST, GEO_FN_FIRST_FROM_JSON, "postgis.st_geomfromgeojson",
+	from_geojson, GEOM, EX_TEXT),
+    FN_IS(EX_BY_HOST, 2200307, "postgis.st_geomfromgeojson", from_geojson, GEOM,
+	EX_JSON),
+    FN_IS(EX_BY_HOST, GEO_FN_LAST_FROM_JSON, "postgis.st_geomfromgeojson",
+	from_geojson, GEOM, EX_JSONB),
 };
 
 static const struct ex_cast casts[] = {

@@ -116,7 +116,7 @@ static struct err *
 enter(struct reader *r, const struct element *e, struct scope *s)
 {
 	struct str name = e->fields[SYSTEM];
-	int32_t srid = ex_geo_srid_named(name);
+	int32_t srid;
 	struct geo_ellipsoid unused;
 
 	guard_poll();
@@ -128,6 +128,7 @@ enter(struct reader *r, const struct element *e, struct scope *s)
 		return invalid(r);
 	if (!name.len || r->is_kml)
 		return NULL;
+	TRY(ex_geo_srid_named(r->arena, name, true, &srid));
 	if (!srid)
 		return ERR(r->arena, ERRCODE_INVALID_PARAMETER_VALUE,
 		    "unknown spatial reference system");
@@ -441,10 +442,10 @@ BODY(from_kml)
 	    EX_GEOMETRY, __VA_ARGS__)
 
 static const struct ex_func funcs[] = {
-    READER(2200360, "st_geomfromgml", from_gml, EX_TEXT),
+    READER(GEO_FN_FIRST_FROM_GML, "st_geomfromgml", from_gml, EX_TEXT),
     READER(2200361, "st_geomfromgml", from_gml, EX_TEXT, EX_INT4),
     READER(2200362, "st_gmltosql", from_gml, EX_TEXT),
-    READER(2200363, "st_gmltosql", from_gml, EX_TEXT, EX_INT4),
+    READER(GEO_FN_LAST_FROM_GML, "st_gmltosql", from_gml, EX_TEXT, EX_INT4),
     READER(2200364, "st_geomfromkml", from_kml, EX_TEXT),
 };
 GEO_AREA(markup_in);

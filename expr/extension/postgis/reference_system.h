@@ -13,19 +13,23 @@ enum { GEO_BY_AUTHORITY, GEO_BY_WKT, GEO_BY_PROJ_TEXT, GEO_DESCRIPTIONS };
 struct geo_system {
 	bool exists;
 	struct str texts[GEO_DESCRIPTIONS];
+	int32_t srid;
 };
 
-/* Reads a row into `a`, and can wait. Fails with ex_geo_no_session if the
- * calling fiber is not a session. */
+/* Reads a row into `a`, and can wait. If `name` is not empty, it replaces the
+ * SRID, and is compared with GEO_BY_AUTHORITY. Fails with ex_geo_no_session if
+ * the calling fiber is not a session. */
 typedef struct err *geo_system_reader(
-    struct arena *a, int32_t srid, struct geo_system *out);
+    struct arena *a, int32_t srid, struct str name, struct geo_system *out);
 /* Sets the reader of the calling thread. */
 void ex_geo_use_system_reader(geo_system_reader *reader);
-struct err *ex_geo_no_session(struct arena *a, int32_t srid);
+struct err *ex_geo_no_session(struct arena *a, int32_t srid, struct str name);
 
 /* 4326 and 3857 are always those of the EPSG, and need no session. */
 struct err *ex_geo_system(
     struct arena *a, int32_t srid, struct geo_system *out) MUST_USE;
+struct err *ex_geo_system_named(
+    struct arena *a, struct str name, struct geo_system *out) MUST_USE;
 struct err *ex_geo_no_such_system(struct arena *a, int32_t srid);
 
 /* Whether e is a call that may read a row, and so cannot travel to a node. */

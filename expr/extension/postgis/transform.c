@@ -64,7 +64,8 @@ ex_geo_call_reads_systems(const struct expr *e)
 {
 	if (e->node != EX_CALL || e->u.func->id < FN_TO_SRID ||
 	    e->u.func->id > FN_TEXT_TO_SRID)
-		return ex_geo_writer_reads_systems(e);
+		return ex_geo_format_reads_systems(e) ||
+		       ex_geo_measure_reads_systems(e);
 	return e->u.func->id != FN_TO_SRID || e->args[1]->node != EX_CONST ||
 	       e->args[1]->u.con.null || !is_built_in(e->args[1]->u.con.u.i) ||
 	       !is_built_in(ex_geo_declared_srid(e->args[0]));
@@ -151,7 +152,8 @@ system_of(struct arena *a, struct val v, struct geo_system *out)
 {
 	if (v.type == EX_INT4)
 		return ex_geo_system(a, (int32_t)v.u.i, out);
-	*out = (struct geo_system){true, {[GEO_BY_PROJ_TEXT] = v.u.s}};
+	*out = (struct geo_system){
+	    .exists = true, .texts = {[GEO_BY_PROJ_TEXT] = v.u.s}};
 	return NULL;
 }
 

@@ -4,6 +4,7 @@
 #include "cluster/feature.h"
 #include "cluster/roles.h"
 #include "expr/agg/agg.h"
+#include "expr/extension/postgis/members.h"
 #include "gateway/commands/access/large_object.h"
 #include "gateway/commands/access/role_commands.h"
 #include "gateway/commands/routine/routine.h"
@@ -303,6 +304,41 @@ is_public_built_in(const struct command *c, const struct sql_signature *sig)
 	       !f && !strstr(built_in, "skaidb");
 }
 
+/* Whether a name that was not found is that of a function which only PostGIS
+ * has. Its dumps name them after a GRANT on all functions of the schema. The
+ * type of an argument may be missing too. */
+static bool
+is_absent_member(const struct command *c, const struct sql_signature *sig,
+    const struct err *e)
+{
+	return (err_is(e, ERRCODE_UNDEFINED_FUNCTION) ||
+		   err_is(e, ERRCODE_UNDEFINED_OBJECT) ||
+		   err_is(e, ERRCODE_FEATURE_NOT_SUPPORTED)) &&
+	       c->tree->routines->word != SQL_WORD_PROCEDURE &&
+	       sig->name.schema &&
+	       sql_member_rank(&c->p->env, ex_extension_named(STR("postgis")),
+		   sig->name.schema) &&
+	       ex_geo_is_absent_member(str_c(sig->name.name));
+}
+
+static struct err *
+add_stored_routine(struct command *c, const struct sql_signature *sig)
+{
+	const struct cl_object *o;
+	struct err *e = gw_routine_find(c->p, sig, c->tree->routines->word, &o);
+
+	if (!e)
+		add_object(c, o);
+	if (!e || !is_absent_member(c, sig, e))
+		return e;
+	e = ERR(c->a, "00000",
+	    "skipping function %s, which extension \"postgis\" lacks in skaidb",
+	    sig->name.name);
+	e->severity = ERR_NOTICE;
+	gw_session_notice(c->p->session, e);
+	return NULL;
+}
+
 static struct err *
 add_routine(struct command *c, const struct sql_signature *sig)
 {
@@ -311,11 +347,8 @@ add_routine(struct command *c, const struct sql_signature *sig)
 
 	if (!member && is_plain_grant(c) && is_public_built_in(c, sig))
 		return NULL;
-	if (!member) {
-		TRY(gw_routine_find(c->p, sig, c->tree->routines->word, &o));
-		add_object(c, o);
-		return NULL;
-	}
+	if (!member)
+		return add_stored_routine(c, sig);
 	o = sql_member_extension(&c->p->env, member);
 	if (is_plain_grant(c) && !o->u.extension.acls.len &&
 	    !may_grant_member(c, o, member))
@@ -376,12 +409,24 @@ revokes_from_public(const struct sql_grant *t)
 	return everyone && t->revoke && !t->grant_option;
 }
 
+/* ALL FUNCTIONS leaves out the members that PostGIS lacks, so that a dump
+ * restores there. `extension` may be NULL. */
+static bool
+is_private(const struct cl_object *extension, struct str name, uint32_t n_args)
+{
+	return extension &&
+	       str_eq(extension->u.extension.name, STR("postgis")) &&
+	       ex_geo_is_private_member(name, n_args);
+}
+
 /* Returns false if the extension has the function, and it had to be left out.
  */
 static bool
-offer_member(struct command *c, const struct cl_object *extension, uint32_t id)
+offer_member(struct command *c, const struct cl_object *extension, uint32_t id,
+    const char *name, uint32_t n_args)
 {
-	if (sql_member_extension(&c->p->env, id) != extension)
+	if (sql_member_extension(&c->p->env, id) != extension ||
+	    is_private(extension, str_c(ex_member_name(name)), n_args))
 		return true;
 	if (!may_grant_member(c, extension, id))
 		return false;
@@ -398,9 +443,9 @@ add_all_members(struct command *c, const struct cl_object *extension)
 	bool all = true;
 
 	for (size_t i = 0; (f = ex_func_at(i)); i++)
-		all &= offer_member(c, extension, f->id);
+		all &= offer_member(c, extension, f->id, f->name, f->n_args);
 	for (size_t i = 0; (g = ex_extension_agg_at(i)); i++)
-		all &= offer_member(c, extension, g->id);
+		all &= offer_member(c, extension, g->id, g->name, g->n_args);
 	if (!all &&
 	    (extension->u.extension.acls.len || revokes_from_public(c->tree)))
 		gw_session_warn(c->p->session, c->a,
@@ -424,7 +469,10 @@ add_all_routines(struct command *c, uint32_t schema)
 		if (o->kind == CL_ROUTINE &&
 		    (word == SQL_WORD_ROUTINE ||
 			(word == SQL_WORD_PROCEDURE) ==
-			    (o->u.routine.form == CL_PROCEDURE)))
+			    (o->u.routine.form == CL_PROCEDURE)) &&
+		    !is_private(
+			cl_find(c->p->env.catalog, CL_EXTENSION, o->extension),
+			o->u.routine.name, 0))
 			add_object(c, o);
 	for (at = 0; (o = cl_each(c->p->env.catalog, CL_EXTENSION, &at));)
 		if (word != SQL_WORD_PROCEDURE &&

@@ -9,11 +9,12 @@ exception when others then
     return sqlstate || ' ' || sqlerrm;
 end $$;
 insert into spatial_ref_sys values (910001, null, null, null, '+proj=longlat +ellps=bessel'),
+    (910004, null, null, null, '+proj=longlat +ellps=none'),
     (910002, null, null, null, '+proj=longlat +ellps=bessel +nadgrids=/nonexistent/grid');
 
 select state(q) from unnest(array[
     $$ST_Point(1, 1, 3857)::geography$$, $$ST_Point(1, 1, 99)::geography$$, $$'CIRCULARSTRING(0 0,1 1,2 0)'::geography$$,
-    $$ST_Length('SRID=910001;LINESTRING(0 0,1 1)'::geography)$$,
+    $$ST_Length('SRID=910004;LINESTRING(0 0,1 1)'::geography)$$,
     $$ST_Distance('POINT(0 0)'::geography, 'SRID=4269;POINT(0 0)'::geography)$$,
     $$ST_Project('POINT(0 0)'::geography, 3e7, 1)$$, $$ST_Segmentize('LINESTRING(0 0,90 0)'::geography, 1e-9)$$,
     $$ST_LineInterpolatePoints('LINESTRING(0 0,90 0)'::geography, 1e-300)$$, $$'SPHEROID["x",1]'::spheroid$$,

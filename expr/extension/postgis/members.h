@@ -1,0 +1,13 @@
+/* Where the functions of skaidb's postgis and of PostGIS differ. A dump names
+ * each function whose privileges have changed, and must restore in both. */
+#ifndef EXPR_EXTENSION_POSTGIS_MEMBERS_H
+#define EXPR_EXTENSION_POSTGIS_MEMBERS_H
+
+#include "base/err.h"
+
+/* Whether PostGIS lacks the signature of this member. */
+bool ex_geo_is_private_member(struct str name, uint32_t n_args);
+/* Whether PostGIS has a function of this name that skaidb lacks. */
+bool ex_geo_is_absent_member(struct str name);
+
+#endif

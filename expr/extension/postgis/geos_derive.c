@@ -9,6 +9,9 @@
 
 /* The simplifier of GEOS may never end once a square overflows. */
 #define COORDINATE_MAX 1e150
+/* GEOS starts the search for a circle with a grid of squares as small as the
+ * short side of the box. */
+#define ELONGATION_MAX 1e6
 #define FRACTION_MIN   1e-6
 
 static GEOSGeometry *
@@ -84,9 +87,16 @@ radius_job(struct geo_job *j)
 {
 	struct geo_box b = {0, 0, 0, 0};
 	GEOSGeometry *g = input(j);
-	double tolerance;
+	double tolerance, longer, shorter;
 
 	ex_geo_bounds(j->shapes[0], &b);
+	longer = fmax(b.xmax - b.xmin, b.ymax - b.ymin);
+	shorter = fmin(b.xmax - b.xmin, b.ymax - b.ymin);
+	if (fmax(fmax(-b.xmin, b.xmax), fmax(-b.ymin, b.ymax)) >
+		(double)FLT_MAX ||
+	    (shorter > 0 && longer / shorter > ELONGATION_MAX))
+		GEO_JOB_REJECT(j, "the geometry is too large or too narrow for "
+				  "ST_MaximumInscribedCircle");
 	b = ex_geo_float_box(&b);
 	tolerance = fmax(b.xmax - b.xmin, b.ymax - b.ymin) / 1000;
 	j->wants_z = false;

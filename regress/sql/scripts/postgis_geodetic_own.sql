@@ -66,3 +66,6 @@ select state($$'POLYGON((-180 -90,180 -90,180 90,-180 90,-180 -90))'::geography$
 select ST_AsText(ST_PointFromText('POINT M (1 2 3)')), ST_PointFromText('LINESTRING M (1 2 3,4 5 6)');
 
 select 'SPHEROID["WGS 84",6378137,298.257223563]'::spheroid, ST_Length2DSpheroid('LINESTRING(0 0 0,0 0 5)', 'SPHEROID["x",1000,0]');
+
+-- GEOS would search this box with a grid of 10^17 cells.
+select state($$ST_MaximumInscribedCircle('POLYGON((0 0,1e17 0,0 1,0 0))')$$);

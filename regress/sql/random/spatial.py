@@ -92,13 +92,13 @@ class Server:
     def same_points(self, x, y):
         return self.evaluate(f"select same_points('{x}', '{y}')").rows == [True]
 
-    def shown(self, answer):
+    def shown(self, answer, most=10):
         if answer.rows is None:
             return f"ERROR {answer.sqlstate} {answer.message}"
         return "; ".join(
             re.sub(answers.EWKB, lambda m: (self.ask(
                 f"select ST_AsEWKT('{m[0]}'::geometry)").rows or [m[0]])[0], row)
-            if row is not None else "NULL" for row in answer.rows[:10])
+            if row is not None else "NULL" for row in answer.rows[:most])
 
 
 class Tester:
@@ -133,10 +133,19 @@ class Tester:
         notes = []
         description = (f"{call.sql}\n    ours: {self.theirs.shown(ours)}\n"
                        f"    theirs: {self.theirs.shown(theirs)}")
-        if self.rules.accepts(f.name, kind, description.replace("\n   ", ""), holds):
+        if (self.rules.accepts(f.name, kind, description.replace("\n   ", ""), holds)
+                or self.rules.of("retry", f.name) and self.agree_pruned(call, ours)):
             self.counts["accepted differences"] += 1
         else:
             self.findings[calls.signature(f), kind].append(description + "".join(notes))
+
+    def agree_pruned(self, call, ours):
+        sql = shapes.pruned(call.sql)
+        if sql == call.sql or ours.rows is None:
+            return False
+        texts = [shapes.pruned(self.theirs.shown(answer, None))
+                 for answer in (ours, self.theirs.evaluate(sql))]
+        return answers.same_value(*texts, "geometry", 1e-9)
 
     def record_error(self, f, kind, call, ours):
         description = f"{call.sql}\n    ours: {ours.sqlstate} {ours.message}"

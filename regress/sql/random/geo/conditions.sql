@@ -231,7 +231,7 @@ from (select ring, sum(nx * weight) x, sum(ny * weight) y, sum(nz * weight) z
     sign(case ring when 0 then outward else -outward end);
 if coalesce(abs(area), 0) < 1e-9 * size ^ 2 + 1e-2 then
     wanted := ST_Centroid(case when ST_Length(edges(g)) > 0 then ST_CollectionExtract(edges(g), 2) else ST_Points(g) end::geography)::geometry;
-    area := size ^ 2;
+    area := size ^ 2 / 30;
 elsif area < 0 then
     wanted := ST_Point(ST_X(wanted) - 180 * sign(ST_X(wanted)), -ST_Y(wanted), 4326);
 end if;

@@ -8,7 +8,7 @@ class Rules:
     def __init__(self, version):
         """`version` is that of PostGIS, such as [3, 3]."""
         self.lines = {"argument": [], "accept": [], "tolerance": [], "skip": [],
-                      "geodetic": [], "prune": []}
+                      "geodetic": [], "prune": [], "retry": []}
         for path in sorted((Path(__file__).parent / "rules").glob("*.txt")):
             if path.stem == "newer" and version <= [3, 3]:
                 continue

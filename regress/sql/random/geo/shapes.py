@@ -189,5 +189,6 @@ def pruned(sql):
     while sql != before and "EMPTY" in sql:
         before = sql
         sql = re.sub(rf",{EMPTY}(?=[,)])|(?<=\(){EMPTY},", "", sql)
-        sql = re.sub(rf"\({EMPTY}\)", "EMPTY", sql)
+        sql = re.sub(rf" ?\({EMPTY}\)", " EMPTY", sql)
+        sql = re.sub(r"(?<=[(,]) EMPTY", "EMPTY", sql)
     return sql

@@ -1,6 +1,8 @@
 /* The least distance in space. It is that of two segments, or that of a vertex
  * from a polygon's face, or 0 where a segment pierces a face. A planar distance
  * is never greater, so the planar tree of boxes bounds the search. */
+#include <float.h>
+
 #include "expr/extension/postgis/outline.h"
 #include "expr/extension/postgis/planar.h"
 
@@ -139,6 +141,18 @@ is_on_face(const struct face *f, struct geo_point p)
 	return ex_geo_locate_prepared(f->flat, flatten(f, p)) != GEO_OUTSIDE;
 }
 
+/* A point of the plane gets 0, although the plane's numbers are rounded. */
+static double
+height_above(const struct face *f, struct geo_point p)
+{
+	struct geo_point o = f->origin, n = f->normal;
+	double height = dot(minus(p, o), n);
+	double scale =
+	    fabs(n.x * o.x) + fabs(n.y * o.y) + fabs(n.z * o.z) + gap(p, o);
+
+	return fabs(height) <= 8 * DBL_EPSILON * scale ? 0 : height;
+}
+
 static void
 visit_face(struct geo_bvh_search *pairs, uint32_t unused, uint32_t y)
 {
@@ -152,7 +166,7 @@ visit_face(struct geo_bvh_search *pairs, uint32_t unused, uint32_t y)
 		make_face(s->arena, s->polygon, &s->face);
 	for (uint32_t i = 0; i < run->n; i++) {
 		struct geo_point p = run->points[i];
-		double height = dot(minus(p, f->origin), f->normal);
+		double height = height_above(f, p);
 
 		if (fabs(height) < pairs->bound &&
 		    is_on_face(f, minus(p, ex_geo_between((struct geo_point){0},

@@ -279,6 +279,12 @@ test(const struct ex_ctx *ctx, enum geo_predicate p, const struct argument *x,
 	*out = boxes_allow(p, &x->head, &y->head);
 	if (!*out)
 		return NULL;
+	/* GEOS's answer is arbitrary for a line that has collapsed to a point.
+	 */
+	if (p == GEO_COVERS && !is_made_of(y, GEO_POINT) &&
+	    y->head.box.xmin == y->head.box.xmax &&
+	    y->head.box.ymin == y->head.box.ymax)
+		p = GEO_INTERSECTS;
 	if (is_made_of(x, GEO_POLYGON) && is_made_of(y, GEO_POINT))
 		return test_area(ctx, p, x, y, out);
 	if (is_made_of(x, GEO_POINT) && is_made_of(y, GEO_POLYGON) &&

@@ -42,3 +42,8 @@ select steps(format(query, 8000)) < 6 * steps(format(query, 2000)) from (values
   ('select ST_Distance(zigzag(%1$s, 0), zigzag(%1$s, 5))'),
   ('select ST_MaxDistance(zigzag(%1$s, 0), zigzag(%1$s, 5))'),
   ('select ST_ClusterDBSCAN(ST_Point(i, 0), 2, 3) over () from generate_series(1, %s) i')) v (query);
+
+-- A vertex in a sloping face meets it, and a collapsed line is covered where its point is.
+select ST_3DIntersects('POINT(499900 5500100 2)'::geometry,
+    'POLYGON((500200 5500200 3,500000 5500400 5,499700 5500300 4,499700 5500000 1,499900 5499800 -1,500100 5500000 1,500200 5500200 3))');
+select ST_Covers('POLYGON((0 0,4 0,4 4,0 0))'::geometry, 'LINESTRING(4 1,4 1)'), ST_Covers('LINESTRING(0 0,4 4)'::geometry, 'LINESTRING(3 1,3 1)');

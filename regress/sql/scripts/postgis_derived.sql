@@ -2,8 +2,8 @@
 CREATE EXTENSION postgis;
 
 SELECT ST_AsEWKT(ST_Square(2, 1, -1, 'SRID=3857;POINT(10 20)')), ST_AsText(ST_Hexagon(2, -1, 1), 6);
-SELECT i, j, ST_AsEWKT(geom) FROM ST_SquareGrid(2, 'SRID=3857;LINESTRING(-1 0,2 1)');
-SELECT i, j FROM ST_HexagonGrid(1, 'LINESTRING(-1 -1,2 1)');
+SELECT i, j, ST_AsEWKT(geom) FROM ST_SquareGrid(2, 'SRID=3857;LINESTRING(-1 0,2 1)') ORDER BY i, j;
+SELECT i, j FROM ST_HexagonGrid(1, 'LINESTRING(-1 -1,2 1)') ORDER BY i, j;
 SELECT count(*) FROM ST_SquareGrid(0, 'POINT(1 1)');
 SELECT count(*) FROM ST_HexagonGrid(1, 'POINT EMPTY');
 -- The cells cover the bounds and leave no gaps.

@@ -15,7 +15,7 @@
 /* A cell with more entries is split. The limit grows with the rows that a
  * search has asked for, since it then needs whole cells anyway. */
 #define CELL_ENTRIES_MIN 12u
-#define CELL_ENTRIES_MAX 128u
+#define CELL_ENTRIES_MAX 40u
 #define CURVE_BITS       128u
 /* A cell is halved so often before the search looks at the index again. */
 #define HALVINGS_MIN 2u
@@ -23,8 +23,9 @@
 /* The edge of a cell that faces an origin outside it is often empty. */
 #define HALVINGS_OUTSIDE 4u
 #define SPARSE_BITS      8u
-/* The steps of one slice, on the node's loop and in a thread. */
-#define STEPS_LOOP   8192u
+/* The steps of one slice, on the node's loop and in a thread. A search that
+ * moves to a thread starts again, so it gives up the loop early. */
+#define STEPS_LOOP   2048u
 #define STEPS_THREAD (1u << 19)
 #define STEPS_A_SEEK 6u
 

@@ -133,6 +133,10 @@ ex_geo_ring_fault(const struct geo *g)
 }
 
 /* GEOS has no line of one point, so that point is repeated. */
+/* Products of larger ones overflow, and GEOS can crash on the NaN that follows.
+ */
+#define COORDINATE_MAX 1e150
+
 static GEOSCoordSequence *
 sequence_of(struct geo_job *j, const struct geo *leaf, bool has_z)
 {
@@ -148,6 +152,10 @@ sequence_of(struct geo_job *j, const struct geo *leaf, bool has_z)
 		if (!j->allows_nan && !(isfinite(p->x) && isfinite(p->y)))
 			GEO_JOB_REJECT(
 			    j, "geometry has a coordinate that is not finite");
+		if (!j->allows_nan &&
+		    fmax(fabs(p->x), fabs(p->y)) > COORDINATE_MAX)
+			GEO_JOB_REJECT(
+			    j, "geometry has a coordinate that is too large");
 		*at++ = p->x;
 		*at++ = p->y;
 		if (has_z)

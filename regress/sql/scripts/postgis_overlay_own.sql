@@ -26,3 +26,5 @@ select ST_IsValidReason(g), ST_Area(ST_MakeValid(g)) from (select
 -- Rounding must not put a point on a line.
 select k, ST_Intersects('LINESTRING(-12 -12,24 24)', ST_Point(0.5, 0.5 + k * 2::float8 ^ -53)),
     ST_Contains('POLYGON((-12 -12,24 24,-12 24,-12 -12))', ST_Point(0.5, 0.5 + k * 2::float8 ^ -53)) from generate_series(-1, 1) k;
+-- Products of such coordinates overflow.
+select ST_Buffer('POLYGON((0 -1e308,5 5,0 9,0 -1e308))'::geometry, 200);

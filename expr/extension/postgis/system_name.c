@@ -2,14 +2,24 @@
 #include "expr/extension/postgis/system_name.h"
 
 #include "base/ascii.h"
+#include "base/order.h"
+#include "expr/extension/postgis/ellipsoid.h"
 #include "expr/extension/postgis/geography.h"
 #include "expr/extension/postgis/reference_system.h"
 #include "expr/extension/postgis/typmod.h"
 #include "expr/func.h"
 
+/* Returns NULL for a system that only spatial_ref_sys can name. */
 static const char *
 authority_of(int64_t srid)
 {
+	size_t at;
+
+	BISECT(
+	    at, ex_geo_n_system_ranges, ex_geo_system_ranges[at].last < srid);
+	if (at == ex_geo_n_system_ranges ||
+	    ex_geo_system_ranges[at].first > srid)
+		return NULL;
 	if (srid >= 2000 && srid <= 32767)
 		return "EPSG";
 	return srid > 37000 && srid < 105000 ? "ESRI" : NULL;

@@ -20,3 +20,6 @@ FROM generate_series(910010, 910014) srid;
 SELECT srid, ST_Distance(ST_Transform(p, srid), ST_SetSRID(ST_Transform(p, proj4text), srid)) < 10
 FROM (VALUES (2056, ST_Point(8.5, 47.3, 4326)), (27700, ST_Point(-1, 52, 4326)), (28992, ST_Point(5, 52, 4326)),
     (27572, ST_Point(2, 47, 4326)), (31370, ST_Point(4, 51, 4326))) v (srid, p) JOIN spatial_ref_sys USING (srid) ORDER BY 1;
+-- An added system among the numbers of EPSG keeps its own authority.
+INSERT INTO spatial_ref_sys VALUES (15000, 'ACME', 15, NULL, '+proj=longlat +ellps=GRS80');
+SELECT ST_AsGeoJSON(ST_Point(1, 2, 15000));

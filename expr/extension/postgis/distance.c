@@ -3,7 +3,7 @@
 #include "expr/extension/postgis/outline.h"
 #include "expr/extension/postgis/planar.h"
 
-/* A shorter value is prepared anew for each call. */
+/* A call site does not cache the prepared form of a shorter value. */
 #define KEPT_BYTES_MIN 512u
 
 /* A call site keeps the outline of each large argument until another value

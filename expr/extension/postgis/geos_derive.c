@@ -9,8 +9,8 @@
 
 /* The simplifier of GEOS may never end once a square overflows. */
 #define COORDINATE_MAX 1e150
-/* GEOS starts the search for a circle with a grid of squares as small as the
- * short side of the box. */
+/* To find the largest inscribed circle, GEOS covers the bounding box with
+ * square cells as wide as its short side. This limits their number. */
 #define ELONGATION_MAX 1e6
 #define FRACTION_MIN   1e-6
 

@@ -259,8 +259,8 @@ create(struct arena *a, struct str recipe, PJ **out)
 	return NULL;
 }
 
-/* An operation that PROJ chooses anew for each point has no definition before
- * its first point. */
+/* If PROJ selects among several operations for each point, it has no definition
+ * until it has transformed the first point. */
 static struct str
 zone_of(struct arena *a, PJ *pj)
 {

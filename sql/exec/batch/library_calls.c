@@ -136,8 +136,7 @@ adapt(struct sql_library_calls *c, const struct sandbox_fill *fill)
 {
 	c->left = c->tried;
 	if (!fill->paid) {
-		/* A child that has given up has cost much more than a dry run.
-		 */
+		/* A batch without any answer costs much more than a dry run. */
 		bool failed = fill->noted > 1 && !fill->answered;
 
 		c->skip = c->backoff = at_most(

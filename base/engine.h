@@ -69,6 +69,11 @@ void kv_del(struct kv *kv, enum kv_file f, struct str key);
 /* Removes from <= key < to. */
 void kv_del_range(
     struct kv *kv, enum kv_file f, struct str from, struct str to);
+/* Declares that the job's next `n` writes to KV_ROWS or KV_INDEX are in key
+ * order. If they are many, the engine stores neighbours together
+ * (doc/internals/packs.md). This lasts until the next call for that file, and
+ * changes no result. */
+void kv_expect_run(struct kv *kv, enum kv_file f, uint32_t n);
 /* Cursors: at most KV_CURSORS_MAX per job; closed at its end. */
 #define KV_CURSORS_MAX 4100 /* one for each slot, and a few more */
 struct kv_cur *kv_open(struct kv *kv, enum kv_file f);
@@ -162,6 +167,7 @@ struct engine {
 	_Atomic uint64_t disk_bound_until_us; /* 0: it is not disk-bound */
 	/* storage/engine/change_buffer.h; or NULL */
 	struct st_change_buffer *change_buffer;
+	struct st_packs *packs; /* storage/engine/packs.h; or NULL */
 };
 
 struct err *engine_open(struct world *w, struct arena *a,

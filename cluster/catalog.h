@@ -427,6 +427,9 @@ struct cl_table {
 	uint32_t losses; /* how often it has returned from a loss (loss.h) */
 	/* The primary key's name before a raise of the level changed it. */
 	struct str pkey_alias;
+	/* Without a primary key: the id of the column whose values a load has
+	 * made the keys of its rows; or 0. */
+	uint32_t load_key;
 };
 
 /* Whether queries must not rely on these results. */

@@ -372,5 +372,13 @@
 #define CL_FEATURE_POSTGRES_18 12u
 /* The types, functions and indexes of the extension postgis. */
 #define CL_FEATURE_POSTGIS 12u
+/* A node stores sorted runs of rows and index entries in packs. */
+#define CL_FEATURE_PACKS 12u
+/* cl_table.load_key. */
+#define CL_FEATURE_LOAD_KEYS 12u
+/* Index builds and rewrites derive each entry once, in key order. */
+#define CL_FEATURE_SORTED_BUILDS 12u
+/* Statements other than COPY load directly. */
+#define CL_FEATURE_DIRECT_QUERIES 12u
 
 #endif

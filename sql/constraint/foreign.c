@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "base/map.h"
-#include "base/spill.h"
 #include "cluster/hierarchy.h"
 #include "cluster/key.h"
 #include "expr/guarded.h"
@@ -14,12 +13,12 @@
 #include "expr/index_libraries.h"
 #include "expr/table.h"
 #include "sql/access/usage.h"
+#include "sql/constraint/foreign_all.h"
 #include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_period.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/constraint/lock_order.h"
-#include "sql/constraint/position.h"
 #include "sql/constraint/vanished.h"
 #include "sql/value.h"
 
@@ -244,7 +243,7 @@ sql_foreign_needs(
 struct sql_children {
 	const struct sql_foreign *k;
 	struct sql_source *src;
-	struct map *wanted; /* keys, where all children are looked at */
+	struct map *wanted; /* keys, if no order finds them; NULL: all */
 	struct sql_scan_req what;
 	uint32_t *places;      /* of the columns asked for */
 	struct sql_scan *scan; /* NULL: there can be none */
@@ -438,7 +437,7 @@ sql_children_next(
 	*more = false;
 	if (!c->scan)
 		return NULL;
-	if (!c->k->order || c->gone)
+	if (c->wanted && (!c->k->order || c->gone))
 		return next_of_all(c, a, row, more);
 	TRY(c->src->ops->scan_next(c->scan, a, row, more));
 	sql_count_rows(c->src, &c->what, *more);
@@ -747,182 +746,45 @@ sql_children_unequal(const struct sql_foreign *k, struct sql_source *src,
 
 /* ---- all children ---- */
 
-#define VALIDATE_BATCH 1000u
-#define VALIDATE_TRIES 100 /* of a child that others keep changing */
-
-/* Children and parents are read one after the other while others write, so a
- * parent that is missing may have taken its child along meanwhile. An orphan is
- * a child that is the same before and after its parent was missed. */
-struct orphans {
-	const struct sql_foreign *k;
-	struct sql_source *src;
-	struct sql_children children; /* a scan of all */
-	struct sql_row *suspects;     /* whose parent has not been seen */
-	uint32_t n;
-	struct sql_position *position; /* may be NULL */
-	struct map *parents;           /* the keys that were found */
-	struct arena *parents_arena;
-	size_t parents_max; /* bytes; a small part of the session's memory */
-};
-
-static void
-suspect(struct orphans *o, struct arena *a, struct sql_row row)
+struct err *
+sql_children_scan(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, struct sql_scan_req how, struct sql_children **out)
 {
-	spread(a, &o->children, &row);
-	if (sql_foreign_refers(o->k, row.vals) != SQL_REFERS_NOT)
-		o->suspects[o->n++] = row;
-}
+	struct sql_children *c = NEW(a, struct sql_children);
 
-static struct err *
-next_batch(struct orphans *o, struct arena *a, bool *more)
-{
-	*more = true;
-	while (*more && o->n < VALIDATE_BATCH) {
-		struct sql_row row;
-
-		TRY(o->src->ops->scan_next(o->children.scan, a, &row, more));
-		if (*more)
-			suspect(o, a, row);
-	}
-	return NULL;
-}
-
-/* Reads only the parents that it has not found before. Writers already obey the
- * constraint, so removing one of those cannot leave an orphan. */
-static struct err *
-find_parents(struct orphans *o, struct arena *a, const struct str *keys,
-    uint32_t n, bool *found)
-{
-	struct str *unread = NEW_N(a, struct str, n + 1);
-	uint32_t k = 0;
-
-	if (!o->parents || arena_bytes(o->parents_arena) > o->parents_max) {
-		arena_reset(o->parents_arena);
-		o->parents = map_new(o->parents_arena);
-	}
-	for (uint32_t i = 0; i < n; i++)
-		if (!map_get(o->parents, keys[i]))
-			map_put(o->parents, unread[k++] = keys[i], o);
-	if (k)
-		TRY((o->k->routes ? get_in_partitions : get_in_table)(o->k,
-		    o->src, a, (struct sql_get_req){0}, unread, k, found));
-	while (k--)
-		if (!found[k])
-			map_del(o->parents, unread[k]);
-	while (n--)
-		found[n] = map_get(o->parents, keys[n]) != NULL;
-	return NULL;
-}
-
-/* Those that have one are suspects no more. */
-static struct err *
-look_at_parents(struct orphans *o, struct arena *a)
-{
-	struct sql_get_req what = {.table = o->k->key};
-	struct str *keys = NEW_N(a, struct str, o->n);
-	struct str *wanted = NEW_N(a, struct str, o->n);
-	const struct val **rows = NEW_N(a, const struct val *, o->n);
-	bool *found = NEW_N(a, bool, o->n);
-	uint32_t n = o->n, k = 0;
-
-	for (uint32_t i = 0; i < n; i++) {
-		TRY(sql_foreign_of_child(
-		    a, o->k, o->suspects[i].vals, &keys[i]));
-		rows[k] = o->suspects[i].vals;
-		if (keys[i].len)
-			wanted[k++] = keys[i];
-	}
-	TRY(find_parents(o, a, wanted, k, found));
-	if (o->k->equality)
-		TRY(recheck_all(o->k, o->src, a, what, rows, k, found));
-	o->n = k = 0;
-	for (uint32_t i = 0; i < n; i++)
-		if (!keys[i].len || !found[k++])
-			o->suspects[o->n++] = o->suspects[i];
-	return NULL;
-}
-
-/* The first that has not changed is an orphan. The others are suspects as they
- * are now: who changes other columns does not look for the parent. */
-static struct err *
-look_again(struct orphans *o, struct arena *a, const struct val **orphan)
-{
-	struct str *keys = NEW_N(a, struct str, o->n + 1);
-	struct sql_row *rows = NEW_N(a, struct sql_row, o->n + 1);
-	bool *found = NEW_N(a, bool, o->n + 1);
-	uint32_t n = o->n;
-
-	if (!n)
-		return NULL;
-	for (uint32_t i = 0; i < n; i++)
-		keys[i] = o->suspects[i].key;
-	TRY(o->src->ops->get(o->src, a,
-	    &(struct sql_get_req){.read = o->children.what.read}, keys, n, rows,
-	    found));
-	o->n = 0;
-	for (uint32_t i = 0; i < n && !*orphan; i++)
-		if (found[i] && rows[i].stamp == o->suspects[i].stamp)
-			*orphan = o->suspects[i].vals;
-		else if (found[i])
-			suspect(o, a, rows[i]);
-	return NULL;
-}
-
-static struct err *
-find_orphan(struct orphans *o, struct arena *a, const struct val **out)
-{
-	struct arena *batch = arena_new(a, "batch");
-	bool more = true;
-
-	o->suspects = NEW_N(a, struct sql_row, VALIDATE_BATCH);
-	o->parents_arena = arena_new(a, "parents");
-	while (more && !*out) {
-		struct str last;
-
-		arena_reset(batch);
-		TRY(next_batch(o, batch, &more));
-		last = more ? o->suspects[o->n - 1].key : STR_NONE;
-		for (int tries = 0; o->n && !*out; tries++) {
-			if (tries == VALIDATE_TRIES)
-				return sql_lost_race(a);
-			TRY(look_at_parents(o, batch));
-			TRY(look_again(o, batch, out));
-			TRY(o->src->ops->check(o->src, a));
-		}
-		if (o->position && more && !*out)
-			TRY(o->position->passed(
-			    o->position, a, last, VALIDATE_BATCH));
-	}
+	*c = (struct sql_children){.k = k, .src = src, .what = how};
+	c->what.table = k->child;
+	ask_columns(a, c, false);
+	TRY(src->ops->scan_open(src, a, &c->what, &c->scan));
+	*out = c;
 	return NULL;
 }
 
 struct err *
-sql_foreign_validate(struct arena *a, const struct sql_env *env,
-    const struct sql_foreign *k, struct sql_source *src,
-    struct sql_position *from)
+sql_children_get(const struct sql_children *c, struct arena *a,
+    const struct str *keys, uint32_t n, struct sql_row *rows, bool *found)
 {
-	struct arena *own = arena_new(a, "children");
-	struct orphans o = {
-	    .position = from, .k = k, .src = src, .children = {.k = k}};
-	const struct val *row = NULL;
-	struct err *e;
+	TRY(c->src->ops->get(c->src, a,
+	    &(struct sql_get_req){.read = c->what.read}, keys, n, rows, found));
+	for (uint32_t i = 0; i < n; i++)
+		if (found[i])
+			spread(a, c, &rows[i]);
+	return NULL;
+}
 
-	o.children.what = (struct sql_scan_req){.table = k->child,
-	    .ordered = from != NULL,
-	    .start = from ? from->start : STR_NONE};
-	o.parents_max = env->spill ? env->spill->memory / 4 : 1u << 20;
-	ask_columns(own, &o.children, false);
-	e = src->ops->scan_open(src, own, &o.children.what, &o.children.scan);
-	if (!e) {
-		e = find_orphan(&o, own, &row);
-		src->ops->scan_close(o.children.scan);
-	}
-	if (row)
-		e = sql_missing_parent_error(a, env, k, src, row);
-	if (e)
-		e = err_copy(a, e);
-	arena_free(own);
-	return e;
+struct err *
+sql_foreign_peek(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct str *keys, const struct val *const *rows,
+    uint32_t n, bool *found)
+{
+	const struct sql_get_req what = {.table = k->key};
+
+	if (!n)
+		return NULL;
+	TRY((k->routes ? get_in_partitions : get_in_table)(
+	    k, src, a, what, keys, n, found));
+	return k->equality ? recheck_all(k, src, a, what, rows, n, found)
+			   : NULL;
 }
 
 /* ---- errors ---- */

@@ -4,7 +4,7 @@
 
 #include "base/err.h"
 
-/* The scan then reads in the order of the primary key. */
+/* A position is a primary key, or a key of the index that the scan reads. */
 struct sql_position {
 	struct str start; /* empty: the first row */
 	/* All rows up to this key are valid, `rows` more than before. It may

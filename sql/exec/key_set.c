@@ -17,6 +17,8 @@ struct sql_key_set {
 	uint32_t n_index, index_cap;
 };
 
+static const struct val no_values;
+
 struct sql_key_set *
 sql_key_set_new(struct sql_exec *x)
 {
@@ -28,13 +30,25 @@ sql_key_set_new(struct sql_exec *x)
 	return s;
 }
 
+static struct err *
+begin_sort(struct sql_key_set *s)
+{
+	struct str key;
+	size_t at = 0;
+	void *value;
+
+	s->sorter = sql_sorter_new(s->x, 0, 0);
+	while (map_next(s->keys, &at, &key, &value))
+		TRY(sql_sorter_add(s->sorter, key, &no_values));
+	arena_reset(s->arena);
+	s->keys = NULL;
+	return NULL;
+}
+
 struct err *
 sql_key_set_add(struct sql_key_set *s, struct str key)
 {
-	static const struct val no_values;
 	struct sql_temp *temp = sql_temp_of(s->x);
-	size_t at = 0;
-	void *value;
 
 	ASSERT(!s->run);
 	if (!s->keys)
@@ -42,12 +56,18 @@ sql_key_set_add(struct sql_key_set *s, struct str key)
 	map_put(s->keys, key, s);
 	if (!sql_temp_should_spill(temp, arena_bytes(s->arena)))
 		return sql_temp_check(temp, s->arena);
-	s->sorter = sql_sorter_new(s->x, 0, 0);
-	while (map_next(s->keys, &at, &key, &value))
-		TRY(sql_sorter_add(s->sorter, key, &no_values));
-	arena_reset(s->arena);
-	s->keys = NULL;
-	return NULL;
+	return begin_sort(s);
+}
+
+struct err *
+sql_key_set_next(struct sql_key_set *s, struct str *key)
+{
+	struct val *row;
+
+	if (s->keys)
+		TRY(begin_sort(s));
+	*key = STR_NONE;
+	return sql_sorter_next(s->sorter, key, &row);
 }
 
 static struct err *

@@ -14,5 +14,8 @@ struct sql_key_set *sql_key_set_new(struct sql_exec *x);
 struct err *sql_key_set_add(struct sql_key_set *s, struct str key);
 /* May yield. */
 struct err *sql_key_set_has(struct sql_key_set *s, struct str key, bool *out);
+/* In place of any test: returns the keys in order, each valid until the next
+ * call. A key may repeat. key->p is NULL at the end. May yield. */
+struct err *sql_key_set_next(struct sql_key_set *s, struct str *key);
 
 #endif

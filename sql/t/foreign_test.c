@@ -117,7 +117,7 @@ a_row_that_is_judged_again_needs_only_its_new_parent(void)
 
 /* With the text run before each of its reads in turn. */
 static void
-validate_meets(const char *text, bool orphan)
+validate_by(const char *index, const char *text, bool orphan)
 {
 	bool ran = true;
 
@@ -127,6 +127,7 @@ validate_meets(const char *text, bool orphan)
 		struct err *e;
 
 		family_init(&m, 2, CL_CASCADE);
+		fixture_run(&m.f, index);
 		if (orphan) {
 			fixture_run(
 			    &m.f, "CREATE TABLE q (id int PRIMARY KEY)");
@@ -147,6 +148,13 @@ validate_meets(const char *text, bool orphan)
 }
 
 static void
+validate_meets(const char *text, bool orphan)
+{
+	validate_by("", text, orphan);
+	validate_by("CREATE INDEX i ON c (p)", text, orphan);
+}
+
+static void
 validate_finds_orphans_and_no_others_whoever_writes(void)
 {
 	validate_meets("DELETE FROM p WHERE id = 1", false);
@@ -158,34 +166,49 @@ validate_finds_orphans_and_no_others_whoever_writes(void)
 	validate_meets("DELETE FROM c WHERE id = 1", true);
 }
 
-/* The children fill several batches, and the last one decides. */
+/* The children fill several batches. The first orphan has the greater value. */
+static void
+validate_with(const char *index, bool merges, bool orphans)
+{
+	struct sql_foreign *k;
+	struct fixture f;
+	struct err *e;
+
+	fixture_init(&f);
+	fixture_run(&f, "CREATE TABLE p (id int PRIMARY KEY);"
+			"CREATE TABLE c (id int PRIMARY KEY, p int);"
+			"INSERT INTO p SELECT generate_series(0, 2499);"
+			"INSERT INTO c SELECT g, g % 2500 "
+			"FROM generate_series(1, 7500) g");
+	if (orphans)
+		fixture_run(&f, "INSERT INTO c VALUES (7501, 7), "
+				"(7502, 2500), (7503, -1)");
+	fixture_run(&f, index);
+	const struct cl_foreign *key =
+	    fixture_refer(&f, "c", "p", "p", CL_NO_ACTION);
+
+	MUST(!sql_foreign_open(f.arena, &f.ex, f.catalog, key, &k));
+	memsource_count_reset(&f.mem);
+	e = sql_foreign_validate(f.arena, &f.env, k, &f.mem.source, NULL);
+	if (orphans) {
+		CHECK(e && strstr(e->detail, "(p)=(2500)"));
+		/* The search reads each orphan's parent, and the orphan. */
+		CHECK(f.mem.keys_got == 2502 + 2 * 2);
+	} else {
+		CHECK(!e && f.mem.keys_got == 2500 && f.mem.scans == 1);
+		CHECK((f.mem.last_index != 0) == merges);
+	}
+	fixture_fini(&f);
+}
+
 static void
 validate_reads_each_parent_once(void)
 {
 	for (int orphans = 0; orphans <= 1; orphans++) {
-		struct sql_foreign *k;
-		struct fixture f;
-		struct err *e;
-
-		fixture_init(&f);
-		fixture_run(&f, "CREATE TABLE p (id int PRIMARY KEY);"
-				"CREATE TABLE c (id int PRIMARY KEY, p int);"
-				"INSERT INTO p SELECT generate_series(0, 1499);"
-				"INSERT INTO c SELECT g, g % 1500 "
-				"FROM generate_series(1, 6000) g");
-		if (orphans)
-			fixture_run(&f, "INSERT INTO c VALUES (6001, 7), "
-					"(6002, 1500), (6003, 1500)");
-		const struct cl_foreign *key =
-		    fixture_refer(&f, "c", "p", "p", CL_NO_ACTION);
-
-		MUST(!sql_foreign_open(f.arena, &f.ex, f.catalog, key, &k));
-		memsource_count_reset(&f.mem);
-		e = sql_foreign_validate(
-		    f.arena, &f.env, k, &f.mem.source, NULL);
-		CHECK(orphans ? e && strstr(e->detail, "(p)=(1500)")
-			      : !e && f.mem.keys_got == 1500);
-		fixture_fini(&f);
+		validate_with("", false, orphans);
+		validate_with("CREATE INDEX i ON c (p)", true, orphans);
+		validate_with("CREATE INDEX i ON c (p DESC)", true, orphans);
+		validate_with("CREATE INDEX i ON c (p, id)", false, orphans);
 	}
 }
 

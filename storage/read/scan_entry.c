@@ -30,10 +30,12 @@ struct st_entry_reader {
 	bool projected; /* the rows are made of projections, and not of keys */
 };
 
+/* Without a snapshot, only a skip scan's reader does without timestamps. */
 static bool
 makes_rows(const struct st_scan *s, ex_has_column *has)
 {
-	if (!(s->m->hints & CL_HINT_INDEX_ONLY) || !s->as_of.stamp ||
+	if (!(s->m->hints & CL_HINT_INDEX_ONLY) ||
+	    (!s->as_of.stamp && !s->m->skip) ||
 	    (s->m->flags & (CL_SCAN_SOME | CL_SCAN_DIGEST)) != CL_SCAN_SOME)
 		return false;
 	for (uint32_t i = 0; i < s->wanted.n; i++)

@@ -20,6 +20,7 @@
 #include "sql/bind/text_object.h"
 #include "sql/bind/virtual_column.h"
 #include "sql/constraint/foreign.h"
+#include "sql/constraint/foreign_all.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/partition/tree.h"
 
@@ -701,20 +702,22 @@ validate(
 {
 	struct cl_catalog *c = cl_catalog_ref(gw_temp_newest(s));
 	const struct cl_object *o = cl_find(c, CL_FOREIGN, id);
-	struct sql_position *from =
-	    o ? gw_validation_scan(s, c, o->u.foreign.name, id) : NULL;
 	uint32_t role = s->as_role;
+	const struct cl_index *by;
+	struct sql_position *from;
 	struct sql_foreign *k;
 	struct err *e;
 
 	cl_catalog_keep(c, a);
+	if (!o)
+		return gone(a);
+	TRY(sql_foreign_open(a, env->ex, c, &o->u.foreign, &k));
+	sql_foreign_choose_equality(a, c, k);
+	/* A position in one order means nothing in another. */
+	by = sql_foreign_merged_index(k);
+	from = gw_validation_scan(s, c, o->u.foreign.name, by ? by->id : id);
 	s->as_role = 0;
-	e = o ? sql_foreign_open(a, env->ex, c, &o->u.foreign, &k) : gone(a);
-	if (o && !e) {
-		sql_foreign_choose_equality(a, c, k);
-		e = sql_foreign_validate(
-		    a, env, k, gw_stmt_source(s, a, env), from);
-	}
+	e = sql_foreign_validate(a, env, k, gw_stmt_source(s, a, env), from);
 	s->as_role = role;
 	return e ? err_copy(a, e) : NULL;
 }

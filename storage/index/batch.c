@@ -14,6 +14,7 @@
 #include "storage/raft/link.h"
 #include "storage/rows/chunks.h"
 #include "storage/rows/derive.h"
+#include "storage/rows/folded.h"
 #include "storage/rows/index.h"
 #include "storage/rows/index_cost.h"
 #include "storage/rows/slice.h"
@@ -87,6 +88,22 @@ trial_run(const struct reading *r, struct str pk, struct str row)
 	return d.error;
 }
 
+/* The key of a local entry includes the primary key, and has the same limit. An
+ * index that is built folded has no local backfill that would check it. */
+static struct err *
+check_local_key(const struct reading *r, struct str pk, struct str row,
+    const struct ex_entry *e)
+{
+	struct buf key;
+	bool in;
+
+	if (e->key.len + pk.len <= EX_INDEX_KEY_MAX ||
+	    !st_index_may_fold(r->c->def))
+		return NULL;
+	buf_init(&key, r->row);
+	return ex_index_row_key(r->row, r->index, pk, row, &key, &in);
+}
+
 /* Sets r->full if the batch has to end before this row. */
 static struct err *
 add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
@@ -128,6 +145,7 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 		return c->def->exclusion || c->def->ordered
 			   ? NULL
 			   : check_nulls(c, e.vals);
+	TRY(check_local_key(r, k.pk, row, &e));
 	key_slot = ex_table_key_slot(entries, c->placement, slots, e.key);
 	buf_init(&out, r->row);
 	ex_table_row_key(&out, entries, key_slot, e.key);

@@ -11,6 +11,7 @@
 #include "cluster/key.h"
 #include "expr/extension/vector/code.h"
 #include "storage/index/fill_slice.h"
+#include "storage/index/fold_build.h"
 #include "storage/index/folding.h"
 #include "storage/index/index_health.h"
 #include "storage/index/old_entries.h"
@@ -732,8 +733,9 @@ wants_slice(const struct step *t, uint32_t slot)
 	       (!r || (r->phase == ST_SORT_JOINING &&
 			  r->n < 2 * t->placement->n_slots &&
 			  !st_fill_sort_find(r, slot))) &&
-	       (!t->seen->only_led || leads(t->node, t->placement, slot)) &&
-	       open_slot(t->node, t->placement, slot, t->def->id);
+	       st_fold_build_admits(t->page->unit, t->def,
+		   open_slot(t->node, t->placement, slot, t->def->id)) &&
+	       (!t->seen->only_led || leads(t->node, t->placement, slot));
 }
 
 /* Returns false if no group is left in the round. */
@@ -781,6 +783,7 @@ end_pass(const struct step *t)
 	const struct cl_placement *p = t->placement;
 	struct st_seen *s = t->seen;
 	struct st_node *n = t->node;
+	struct st_resident *u = t->page->unit;
 
 	s->in_pass = false;
 	s->whole = true;
@@ -795,9 +798,8 @@ end_pass(const struct step *t)
 		return ST_UNIT_ENDED;
 	}
 	/* During a build, followers may be waiting for their time. */
-	if (t->def->state == CL_INDEX_BUILDING)
-		t->page->unit->wake_us =
-		    world_mono_us(n->world) + ST_LEADERS_FIRST_US;
+	if (t->def->state == CL_INDEX_BUILDING && u->wake_us == WORLD_FOREVER)
+		u->wake_us = world_mono_us(n->world) + ST_LEADERS_FIRST_US;
 	return ST_UNIT_IDLE;
 }
 

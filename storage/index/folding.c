@@ -1,6 +1,7 @@
 #include "storage/index/folding.h"
 
 #include "base/log.h"
+#include "base/order.h"
 #include "base/probe.h"
 #include "cluster/catalog_link.h"
 #include "cluster/entry_table.h"
@@ -26,6 +27,8 @@
 #define REST_US 500000u
 /* After too many fillers or long walks; an hour by default. */
 #define BARRED_SWEEPS 720u
+/* An index that was built folded stays so, unless it shrinks below this. */
+#define KEPT_BYTES_MIN (64u << 10)
 
 struct unit {
 	uint64_t barred_until_us;
@@ -155,8 +158,8 @@ st_folding_page(struct st_task_page *p)
 /* ---- decisions ---- */
 
 /* No transfer waits for a witness to unfold. */
-static bool
-is_enabled(struct st_node *n)
+bool
+st_folding_is_enabled(struct st_node *n)
 {
 	return n->conf.fold_percent >= 0 && !n->witness &&
 	       st_catalog_has_level(n, CL_FEATURE_FOLDED_INDEXES);
@@ -168,11 +171,17 @@ choose_action(struct st_node *n, const struct step *s, const struct unit *u)
 	uint64_t least =
 	    n->conf.cache_bytes / 100 * (uint64_t)n->conf.fold_percent;
 	const struct st_group *g = st_group_exactly(n, s->gid);
+	uint64_t kept = st_catalog_has_level(n, CL_FEATURE_SORTED_BUILDS)
+			    ? u64_min(least / 2, KEPT_BYTES_MIN)
+			    : least / 2;
 
-	if (u->bytes < (s->folded ? least / 2 : least))
+	/* A build may be about to complete the fold (fold_build.h). */
+	if (!s->filled || s->def->state != CL_INDEX_PUBLIC)
+		return NOTHING;
+	if (u->bytes < (s->complete ? kept : s->folded ? least / 2 : least))
 		return s->folded ? UNFOLD : NOTHING;
-	if (s->complete || u->stalled || !s->filled || !g ||
-	    !st_group_complete(g) || !st_catalog_is_member(n, s->gid))
+	if (s->complete || u->stalled || !g || !st_group_complete(g) ||
+	    !st_catalog_is_member(n, s->gid))
 		return NOTHING;
 	return s->folded ? FOLD : BEGIN;
 }
@@ -208,8 +217,8 @@ plan(struct st_task_page *p)
 	if (!t)
 		return ST_UNIT_ENDED;
 	p->urgent = !st_index_is_colocated(c, s->def);
-	suits = is_enabled(n) && !barred && !p->urgent &&
-		s->def->state == CL_INDEX_PUBLIC &&
+	suits = st_folding_is_enabled(n) && !barred && !p->urgent &&
+		s->def->state != CL_INDEX_FAILED &&
 		cl_index_entries_in_order(t, s->def);
 	s->counts = suits && p->begins_turn;
 	s->bytes_max = n->conf.resync_page / STEP_FRACTION + 1;
@@ -244,7 +253,7 @@ has_folds(const struct st_node *n)
 static bool
 may_have_work(struct st_node *n)
 {
-	return is_enabled(n) || has_folds(n);
+	return st_folding_is_enabled(n) || has_folds(n);
 }
 
 static void

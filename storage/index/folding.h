@@ -11,6 +11,8 @@ struct err *st_folding_page(struct st_task_page *p);
 
 /* None of these yields. */
 
+bool st_folding_is_enabled(struct st_node *n);
+
 /* Reconsiders some of the indexes; called periodically. */
 void st_folding_sweep(struct st_node *n);
 /* Reconsiders those whose shards have changed since that catalog version. */

@@ -33,12 +33,15 @@ count_job(struct kv *kv, void *arg)
 		    st_count_extent(kv, p->arena, p->def->table, &e).rows;
 		uint64_t total = rows > 0 ? (uint64_t)rows : 0;
 		struct st_index_record r;
+		bool awaits_load; /* fold_build.h */
 
 		st_index_read(kv, p->arena, p->def->id, g->gid.slot, &r);
+		awaits_load = r.state == ST_INDEX_NONE && g->entries < total;
 		p->out.total += total;
 		p->out.done += u64_min(u64_min(total, g->entries),
-		    p->def->ordered || r.state == ST_INDEX_WHOLE ? total
-								 : g->local);
+		    p->def->ordered || r.state == ST_INDEX_WHOLE || awaits_load
+			? total
+			: g->local);
 	}
 }
 

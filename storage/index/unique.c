@@ -15,12 +15,13 @@
 
 #define BATCH_ROWS_MIN 256u
 /* Of the first batch, and of one that clients may have to wait for. */
-#define SHORT_ROWS   1024u
-#define PAGE_WINDOWS 8u
-#define LATER_US     50000u
-#define FENCE_US     2000u /* the first wait for prepared writes */
-#define PAUSE_MAX_US 50000u
-#define LOST_READS   20u /* see chunks_are_lost */
+#define SHORT_ROWS    1024u
+#define PAGE_WINDOWS  8u
+#define LATER_US      50000u
+#define FENCE_US      2000u /* the first wait for prepared writes */
+#define PAUSE_MAX_US  50000u
+#define LOST_READS    20u /* see chunks_are_lost */
+#define PROGRESS_DONE UINT64_MAX
 
 /* The progress in one shard. */
 struct walk {
@@ -110,6 +111,13 @@ st_unique_ask(struct st_node *n, const struct cl_index *def, struct st_gid gid,
 		return ST_INDEX_WHOLE;
 	b->wanted = b->walks[gid.slot].wanted = true;
 	return ST_INDEX_FILL;
+}
+
+bool
+st_unique_is_done(struct st_node *n, uint32_t index, uint16_t slot)
+{
+	return st_resident_rows(n, ST_ENTRY_BACKFILL, index, slot) ==
+	       PROGRESS_DONE / 2;
 }
 
 /* ---- stored positions ----
@@ -709,16 +717,18 @@ round_page(struct st_node *n, struct backfill *b)
 
 /* A row counts half when it is read, and half when its entry is loaded. */
 static void
-report_progress(const struct backfill *b)
+report_progress(struct st_node *n, const struct backfill *b)
 {
 	const struct st_unique_sort *s = b->round;
 
 	for (uint32_t i = 0; i < b->n_slots; i++) {
 		uint64_t *done = st_resident_progress(b->unit, (uint16_t)i);
 
+		if (b->walks[i].whole && *done != PROGRESS_DONE)
+			st_residents_wake(n, ST_LOCAL_BACKFILL);
 		*done = 2 * b->walks[i].rows;
 		if (b->walks[i].whole)
-			*done = UINT64_MAX;
+			*done = PROGRESS_DONE;
 		else if (s && i < s->n_groups && s->groups[i].in)
 			*done += s->groups[i].read + s->groups[i].loaded;
 	}
@@ -745,7 +755,7 @@ st_unique_page(struct st_task_page *p)
 			plain_batch(&x->c, b);
 		st_scratch_free(x->scratch);
 	}
-	report_progress(b);
+	report_progress(n, b);
 	save_positions(n, b);
 	return NULL;
 }

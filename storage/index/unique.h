@@ -32,5 +32,8 @@ struct err *st_unique_page(struct st_task_page *p);
  * which broadcasts n->fill.done when a shard ends. */
 enum st_index_state st_unique_ask(struct st_node *n, const struct cl_index *def,
     struct st_gid gid, struct str *why);
+/* Whether this node knows that all rows of the shard have their entries. The
+ * backfill wakes ST_LOCAL_BACKFILL when a shard gets there. */
+bool st_unique_is_done(struct st_node *n, uint32_t index, uint16_t slot);
 
 #endif

@@ -13,6 +13,8 @@
 #define LAST_BOUND STR("\xef")
 /* Every writing job looks at the shards of a colocated index. */
 #define SHARDS_MAX 256u
+/* Of the entries that writers have stored during a build. */
+#define REMOVED_MAX 4096u
 
 /* ---- the record ---- */
 
@@ -459,6 +461,31 @@ st_fold_step(struct kv *kv, struct arena *a, uint32_t index, size_t bytes)
 	kv_freed(kv);
 	move_bound(kv, a, &f, buf_view(&to));
 	return true;
+}
+
+/* The stored entries that are left become exceptions that do no harm. */
+bool
+st_fold_take_entry_rows(struct kv *kv, struct arena *a, uint32_t index)
+{
+	struct str end = whole_key(a, index, LAST_BOUND), from, k, v;
+	uint32_t removed = 0;
+	struct st_fold f;
+	struct kv_cur *c;
+	bool more;
+
+	if (!lock_record(kv, a, index, &f) || f.bound.len > CL_KEY_PREFIX)
+		return false;
+	from = cl_key_after(a, f.bound);
+	c = kv_open(kv, KV_INDEX);
+	for (more = kv_seek(c, from, &k, &v);
+	     more && cl_key_cmp(k, end) < 0 && removed < REMOVED_MAX; removed++)
+		more = kv_next(c, &k, &v);
+	f.first = more && cl_key_cmp(k, end) < 0 ? arena_str(a, k) : end;
+	kv_close(c);
+	if (removed)
+		kv_del_range(kv, KV_INDEX, from, f.first);
+	move_bound(kv, a, &f, end);
+	return !kv_failed(kv);
 }
 
 static void

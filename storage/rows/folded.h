@@ -130,7 +130,12 @@ void st_fold_begin(struct kv *kv, struct arena *a, const struct cl_index *def);
 /* Raises the bound by about so many bytes of entry rows, while they agree with
  * the entries. Returns false if it cannot. */
 bool st_fold_step(struct kv *kv, struct arena *a, uint32_t index, size_t bytes);
-/* Lowers the bound likewise, and at last removes the record. */
+/* Completes a fold that has just begun, in one step. The caller must know that
+ * the entry rows imply exactly the entries that the rows need: unlike all other
+ * functions here, it adds those that the index lacks. Returns false if there is
+ * no such fold. */
+bool st_fold_take_entry_rows(struct kv *kv, struct arena *a, uint32_t index);
+/* Lowers the bound, and at last removes the record. */
 void st_unfold_step(
     struct kv *kv, struct arena *a, uint32_t index, size_t bytes);
 /* A group is about to clear and rebuild its entries after damage. If it has all

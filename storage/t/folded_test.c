@@ -326,7 +326,19 @@ count_records(struct job *j)
 /* ---- the cases ---- */
 
 static void
-boot(struct rig *r)
+create_table(struct rig *r)
+{
+	nr_node(&nr);
+	def = NULL;
+	table = nr_table(&nr, "t");
+	catalog = st_catalog_pin(nr.node, r->arena);
+	table = cl_catalog_table(catalog, table->id);
+	stamp = st_now(nr.node);
+	wrong = fillers = 0;
+}
+
+static void
+create_index(struct rig *r)
 {
 	struct cl_index_column column = {.column = 3, .type = EX_INT8};
 	struct cl_index x = {.name = STR("u"),
@@ -334,14 +346,19 @@ boot(struct rig *r)
 	    .columns = &column,
 	    .unique = true};
 
-	nr_node(&nr);
-	x.table = nr_table(&nr, "t")->id;
+	x.table = table->id;
 	MUST(nr_index_built(&nr, nr_index(&nr, &x)) == CL_INDEX_PUBLIC);
 	catalog = st_catalog_pin(nr.node, r->arena);
 	table = cl_catalog_table(catalog, x.table);
 	def = cl_catalog_index(catalog, x.id);
 	stamp = st_now(nr.node);
-	wrong = fillers = 0;
+}
+
+static void
+boot(struct rig *r)
+{
+	create_table(r);
+	create_index(r);
 	call(1, make_consistent);
 	call(1, begin_fold);
 	call(1, fold_all);
@@ -351,14 +368,20 @@ boot(struct rig *r)
 }
 
 static void
-run(enum rig_kind kind, void (*fn)(void))
+start(enum rig_kind kind)
 {
-	body = fn;
 	nr_start(&nr, kind, 256);
 	nr.groups = 1;
 	nr.ordered = true;
 	nr.conf.fold_percent = -1;
 	nr.conf.sweep_interval_us = UINT32_MAX;
+}
+
+static void
+run(enum rig_kind kind, void (*fn)(void))
+{
+	body = fn;
+	start(kind);
 	rig_run(&nr.r, boot);
 	nr_stop(&nr);
 }
@@ -473,6 +496,42 @@ a_lost_entry_shows_until_the_rebuild(void)
 	}
 }
 
+static uint32_t n_nulls;
+
+static void
+add_rows(struct job *j)
+{
+	for (uint32_t k = 0; k < ROWS; k++)
+		set_row(j, k, k < n_nulls ? VALUES - 1 : k + 20);
+}
+
+static void
+build(struct rig *r)
+{
+	create_table(r);
+	call(1, add_rows);
+	create_index(r);
+	call(1, count_records);
+	CHECK(n_stored == (n_nulls ? ROWS : 2));
+	for (uint32_t i = 0; i < JOBS; i++) {
+		call(1, compare);
+		call(1, do_anything);
+	}
+	CHECK(!wrong);
+	nr_node_stop(&nr);
+}
+
+static void
+an_index_without_nulls_is_built_folded(void)
+{
+	for (n_nulls = 0; n_nulls < 2; n_nulls++) {
+		start(RIG_MEM);
+		nr.conf.fold_percent = 0;
+		rig_run(&nr.r, build);
+		nr_stop(&nr);
+	}
+}
+
 static void
 the_record_has_its_golden_bytes(void)
 {
@@ -502,4 +561,6 @@ CU_MAIN("folded",
     {"entries_follow_the_rows_on_threads", entries_follow_the_rows_on_threads},
     {"a_lost_entry_shows_until_the_rebuild",
 	a_lost_entry_shows_until_the_rebuild},
+    {"an_index_without_nulls_is_built_folded",
+	an_index_without_nulls_is_built_folded},
     {"the_record_has_its_golden_bytes", the_record_has_its_golden_bytes})

@@ -5,6 +5,7 @@
 #include "base/not_zeroed.h"
 #include "cluster/entry_table.h"
 #include "cluster/msg.h"
+#include "cluster/row.h"
 #include "expr/exclusion/footprint.h"
 #include "expr/func.h"
 #include "expr/index_cover.h"
@@ -32,6 +33,8 @@ struct ex_index {
 	struct expr **trees; /* by column of the index; NULL: the next plain */
 	struct expr *where;  /* NULL: all rows */
 	bool may_fail;       /* its trees may, also on short values */
+	/* By column, if the key is just stored columns; otherwise NULL. */
+	const struct ex_type **stored_types;
 };
 
 /* Up to this size, a text makes a valid tsvector. */
@@ -126,6 +129,40 @@ is_evaluated(const struct cl_index *x)
 	return ex_index_is_stored(x) || x->inverted || x->exclusion;
 }
 
+/* Returns the type of the index's column `i` if its key needs nothing but the
+ * decoded value from the row, and otherwise NULL. */
+static const struct ex_type *
+stored_type(const struct ex_index *x, uint32_t i)
+{
+	const struct cl_index_column *key = &x->index->columns[i];
+	const struct cl_column *c = cl_table_column_id(x->table, key->column);
+	const struct ex_type *type = c ? ex_type(c->type) : NULL;
+
+	if (!type || !type->key_enc || c->type == EX_UNKNOWN || x->trees[i] ||
+	    key->locale.len || key->order_locale.len || c->layouts.len ||
+	    c->flags & (CL_COL_MIXED | CL_COL_DROPPED))
+		return NULL;
+	for (uint32_t k = 0; k < x->table->n_pkey; k++)
+		if (x->table->pkey[k] == c->id)
+			return NULL;
+	return type;
+}
+
+static void
+find_stored_types(struct arena *a, struct ex_index *x)
+{
+	const struct ex_type **types;
+
+	if (x->table->open || x->index->inverted || x->index->n_inputs ||
+	    x->where || !ex_index_is_stored(x->index))
+		return;
+	types = NEW_N(a, const struct ex_type *, x->index->n_columns);
+	for (uint32_t i = 0; i < x->index->n_columns; i++)
+		if (!(types[i] = stored_type(x, i)))
+			return;
+	x->stored_types = types;
+}
+
 struct err *
 ex_index_open(struct arena *a, const struct cl_table *t,
     const struct cl_index *index, struct ex_index **out)
@@ -151,6 +188,7 @@ ex_index_open(struct arena *a, const struct cl_table *t,
 		if (index->columns[i].column)
 			TRY(add_id(a, x, index->columns[i].column));
 	TRY(decode_trees(a, x));
+	find_stored_types(a, x);
 	*out = x;
 	return NULL;
 }
@@ -439,13 +477,57 @@ ex_index_read(struct arena *a, const struct ex_index *x, struct str pk,
 	    a, x->table, pk, row, x->ids, x->n_ids, *inputs);
 }
 
+/* The usual case of ex_index_row_key, which builds and bulk writes spend their
+ * time in. Returns false, with `out` unchanged, for anything else: a NULL, a
+ * default, a large or converted value, or an error. */
+static bool
+put_stored_key(struct arena *a, const struct ex_index *x, struct str pk,
+    struct str row, struct buf *out)
+{
+	struct val vals[CL_INDEX_COLUMNS_MAX] NOT_ZEROED;
+	size_t before = out->len, bytes = 0;
+	struct cl_row_cur it;
+	struct cl_row_col col;
+	uint32_t found = 0;
+
+	if (!cl_row_open(row, &it))
+		return false;
+	while (cl_row_step(&it, &col))
+		for (uint32_t i = 0; i < x->n_ids; i++) {
+			const struct ex_type *type = x->stored_types[i];
+
+			if (x->ids[i] != col.id)
+				continue;
+			vals[i] = (struct val){
+			    .type = x->table->columns[x->places[i]].type};
+			bytes += col.v.len;
+			if (col.tag != type->tag || !col.v.len ||
+			    bytes > EX_INDEX_KEY_MAX ||
+			    !type->row_dec(a, col.v, &vals[i]))
+				return false;
+			found++;
+		}
+	if (found < x->n_ids || !cl_row_ok(&it))
+		return false;
+	for (uint32_t i = 0; i < x->n_ids; i++)
+		x->stored_types[i]->key_enc(
+		    out, CL_TAG_NONE, order_of(&x->index->columns[i]), vals[i]);
+	buf_str(out, pk);
+	if (out->len - before <= EX_INDEX_KEY_MAX)
+		return true;
+	out->len = before;
+	return false;
+}
+
 struct err *
 ex_index_row_key(struct arena *a, const struct ex_index *x, struct str pk,
     struct str row, struct buf *out, bool *in)
 {
 	struct val *vals;
 
-	*in = false;
+	*in = x->stored_types && put_stored_key(a, x, pk, row, out);
+	if (*in)
+		return NULL;
 	TRY(ex_index_read(a, x, pk, row, &vals));
 	return put_key(a, x, vals, pk, out, in);
 }

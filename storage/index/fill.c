@@ -1,7 +1,5 @@
 #include "storage/index/fill.h"
 
-#include <xxhash.h>
-
 #include "base/arena_sized.h"
 #include "base/log.h"
 #include "base/metrics.h"
@@ -10,6 +8,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/key.h"
 #include "expr/extension/vector/code.h"
+#include "storage/index/announce.h"
 #include "storage/index/fill_slice.h"
 #include "storage/index/fold_build.h"
 #include "storage/index/folding.h"
@@ -24,7 +23,6 @@
 #include "storage/rows/remains.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/catalog.h"
-#include "storage/runtime/clock.h"
 #include "storage/runtime/merger.h"
 #include "storage/runtime/yield.h"
 
@@ -59,6 +57,8 @@ struct st_seen {
 	uint64_t retry_us, retry_pause_us; /* of retry_index */
 	struct st_fill_sort *round;        /* or NULL */
 	bool unsortable;                   /* a temporary file has failed */
+	/* The last round has left rows, so the next slices must get ahead. */
+	bool fell_short;
 	/* A pass goes over the slots once, and then finishes the round. */
 	bool in_pass, only_led;
 	uint32_t next_slot;
@@ -191,11 +191,15 @@ load_seen(struct st_node *n, uint32_t index, struct st_seen *s)
 static void
 end_round(struct st_seen *s)
 {
-	if (s && s->round) {
-		arena_free(s->round->arena);
-		s->round = NULL;
-		s->in_pass = false;
-	}
+	if (!s || !s->round)
+		return;
+	s->fell_short = s->round->phase != ST_SORT_ENDED;
+	for (uint32_t i = 0; i < s->round->n; i++)
+		s->fell_short |= s->round->parts[i].left ||
+				 s->round->parts[i].end.state != ST_INDEX_WHOLE;
+	arena_free(s->round->arena);
+	s->round = NULL;
+	s->in_pass = false;
 }
 
 static void
@@ -276,16 +280,6 @@ note_uncommitted(struct step *t, bool disk_full)
 	return ST_INDEX_NONE;
 }
 
-/* Such a group gets no writes of the table, and shards bring their entries. */
-static bool
-owns_nothing(const struct st_group *g, const struct cl_index *def)
-{
-	struct cl_extent e =
-	    st_extent_of(g->node->catalog.snap, g->gid, def->table);
-
-	return st_extent_is_empty(&e);
-}
-
 /* By what is known now, since a wait may have changed all of it. */
 static bool
 may_fill(const struct st_group *g, uint32_t index)
@@ -296,7 +290,8 @@ may_fill(const struct st_group *g, uint32_t index)
 	return n->state == ST_NODE_SERVING && def &&
 	       def->state != CL_INDEX_FAILED && st_group_complete(g) &&
 	       (st_group_applied_schema(g, def->table) >= def->version ||
-		   owns_nothing(g, def) || mutate("index_fill_unfenced"));
+		   st_group_owns_nothing(g, def->table) ||
+		   mutate("index_fill_unfenced"));
 }
 
 static void
@@ -320,7 +315,8 @@ size_slices(struct st_seen *seen, uint64_t last_us)
 {
 	if (last_us > LONG_SLICE_US)
 		seen->slice_rows = seen->slice_rows / 4 + 1;
-	else if ((seen->slice_rows *= 2) > SLICE_ROWS)
+	else if ((seen->slice_rows *= last_us < LONG_SLICE_US / 8 ? 4 : 2) >
+		 SLICE_ROWS)
 		seen->slice_rows = SLICE_ROWS;
 }
 
@@ -329,7 +325,7 @@ run_computed(struct st_group *g, uint64_t lane, struct st_fill_slice *s,
     struct st_seen *seen)
 {
 	struct st_node *n = g->node;
-	uint64_t begun_us = world_mono_us(n->world);
+	uint64_t begun_us = world_mono_us(n->world), took_us;
 
 	/* The sandbox has the limit. This arena holds a large row twice. */
 	arena_limit(s->arena, 0);
@@ -341,8 +337,10 @@ run_computed(struct st_group *g, uint64_t lane, struct st_fill_slice *s,
 	s->dropped = &seen->dropped;
 	engine_run_slow(n->engine, ENGINE_LANE_POOL, ENGINE_READ,
 	    st_fill_look_ahead_job, s);
+	took_us = world_mono_us(n->world) - begun_us;
+	s->skips &= took_us <= LONG_SLICE_US;
 	if (!s->part)
-		size_slices(seen, world_mono_us(n->world) - begun_us);
+		size_slices(seen, took_us);
 	if (seen->dropped || !st_gid_eq(g->gid, s->gid) ||
 	    !st_catalog_is_member(n, s->gid) || !may_fill(g, s->index))
 		return ENGINE_ABORT;
@@ -370,20 +368,26 @@ run_jobs(const struct step *t, struct st_group *g, struct st_fill_slice *s)
 		   : r;
 }
 
-/* The codes of vectors follow the order of the rows anyway. A costly expression
- * takes longer than its entries, and keeps its slices short. */
+/* The codes of vectors follow the order of the rows anyway. */
 static bool
-is_sortable(const struct step *t)
+gains_by_sorting(const struct step *t)
 {
 	const struct cl_index *def = t->def;
 	enum ex_vec_metric metric;
 
-	if (t->seen->unsortable ||
-	    (st_index_is_computed(def) && t->seen->slice_rows < SLICE_ROWS))
-		return false;
-	return !def->inverted ||
-	       (!ex_code_metric(def, &metric) &&
-		   ex_inverted_is_current(t->page->arena, def));
+	return !t->seen->unsortable &&
+	       (!def->inverted ||
+		   (!ex_code_metric(def, &metric) &&
+		       ex_inverted_is_current(t->page->arena, def)));
+}
+
+/* A costly expression takes longer than its entries, and keeps its slices
+ * short. */
+static bool
+is_sortable(const struct step *t)
+{
+	return gains_by_sorting(t) && (!st_index_is_computed(t->def) ||
+					  t->seen->slice_rows == SLICE_ROWS);
 }
 
 /* No snapshot below the index's catalog row uses the index. */
@@ -427,7 +431,7 @@ run_slice(struct step *t, struct st_group *g, struct st_fill_part *part)
 	    .since = history_start(n, def->id, seen),
 	    .round = seen->round,
 	    .part = part,
-	    .sorts = is_sortable(t),
+	    .sorts = !seen->fell_short && gains_by_sorting(t),
 	    .rows_max = SLICE_ROWS,
 	    .bytes_max = n->conf.resync_page};
 	enum engine_result r = run_jobs(t, g, &s);
@@ -656,6 +660,51 @@ read_page(const struct step *t, uint32_t rows)
 	}
 }
 
+/* Holds the groups that have entries in the window and are not applying any.
+ * Returns how many they are. */
+static uint32_t
+hold_groups(const struct step *t, struct st_group **held)
+{
+	struct st_fill_sort *r = t->seen->round;
+	uint32_t n = 0;
+
+	for (struct st_fill_part *p = r->parts; p < r->parts + r->n; p++) {
+		struct st_group *g = st_group_exactly(t->node, p->gid);
+
+		p->joint = p->n && !p->left && g && may_fill(g, r->index) &&
+			   !g->holds && !g->applying;
+		if (!p->joint)
+			continue;
+		if (!mutate("joint_window_unheld"))
+			st_group_hold(g);
+		held[n++] = g;
+	}
+	return n;
+}
+
+static void
+write_jointly(const struct step *t, struct arena *a)
+{
+	struct st_fill_sort *r = t->seen->round;
+	struct st_fill_joint j = {a, st_catalog_pin(t->node, a), t->def, r};
+	struct st_group **held = NEW_N(a, struct st_group *, r->n);
+	uint32_t n = hold_groups(t, held);
+	bool written =
+	    n > 1 && engine_run(t->node->engine, st_group_lane(held[0]->gid),
+			 ENGINE_WRITE, st_fill_joint_job, &j) == ENGINE_OK;
+
+	while (n && !mutate("joint_window_unheld"))
+		st_group_release(held[--n]);
+	for (struct st_fill_part *p = r->parts; p < r->parts + r->n; p++) {
+		if (!written && p->n_written)
+			p->left = true;
+		if (!written || p->n_written < p->n)
+			continue;
+		*st_resident_progress(t->page->unit, p->gid.slot) += p->rows;
+		p->n = p->n_written = p->rows = 0;
+	}
+}
+
 static void
 write_window(struct step *t, uint32_t rows)
 {
@@ -663,6 +712,9 @@ write_window(struct step *t, uint32_t rows)
 	struct st_fill_sort *r = t->seen->round;
 
 	st_fill_sort_window(t->node, r, scratch->arena, rows);
+	if (r->n > 1 && t->placement->ranged && !r->sorting->error &&
+	    engine_room(t->node->engine) < ENGINE_ROOM_TIGHT)
+		write_jointly(t, scratch->arena);
 	for (struct st_fill_part *p = r->parts;
 	     p < r->parts + r->n && !r->sorting->error; p++) {
 		struct st_group *g =
@@ -1088,27 +1140,13 @@ st_fill_retry_failed(struct st_node *n, struct arena *a)
 			st_rest_until(n, world_mono_us(n->world) + pause_us);
 }
 
-/* ---- schema versions of new groups ---- */
-
-/* Returns false if it has to be tried again. */
-static bool
-announce(struct st_group *g, const struct cl_index *def)
+void
+st_fill_sweep(struct st_node *n, struct arena *a)
 {
-	struct st_entry e = {.kind = ST_ENTRY_SCHEMA,
-	    .table = def->table,
-	    .version = def->version};
-	enum cl_clock_state why;
+	const struct cl_catalog *c = st_catalog_pin(n, a);
 
-	ASSERT(def->state == CL_INDEX_PUBLIC);
-	if (g->node->state != ST_NODE_SERVING || g->state != ST_GROUP_LEADING ||
-	    st_group_schema(g, e.table) >= e.version)
-		return true;
-	e.stamp = st_clock_next(g->node, g->last_stamp, &why);
-	if (e.stamp)
-		st_pending_unref(st_group_append(g, &e));
-	else if (why != CL_CLOCK_SKEW)
-		st_clock_wait(g->node);
-	return e.stamp != 0;
+	st_indexes_announce(n, c);
+	retry_indexes(n, a, c);
 }
 
 void
@@ -1117,79 +1155,7 @@ st_fill_demand(struct st_group *g, const struct cl_index *def)
 	if (def->state != CL_INDEX_PUBLIC || mutate("backfill_not_demanded"))
 		return;
 	resume(g, def->id, true);
-	(void)announce(g, def);
-}
-
-/* Whether the group's log may lack the schema versions of its tables. */
-static bool
-has_inherited(const struct st_group *g, const struct cl_placement *p)
-{
-	return g && p && p->ranged && g->gid.slot && g->gid.slot < p->n_slots &&
-	       (g->gid.epoch >= CL_EPOCH_CONTINUED ||
-		   p->slots[g->gid.slot].received);
-}
-
-/* Returns false if it has to be tried again. */
-static bool
-announce_index(
-    struct st_node *n, const struct cl_catalog *c, const struct cl_index *def)
-{
-	const struct cl_table *t = cl_catalog_table(c, def->table);
-	const struct cl_placement *p =
-	    t ? cl_catalog_placement(c, t->placement) : NULL;
-	bool done = true;
-
-	for (uint32_t i = 1; p && i < p->n_slots; i++) {
-		struct st_group *g = st_group_find(n, p->id, (uint16_t)i);
-
-		if (has_inherited(g, p) && !owns_nothing(g, def))
-			done &= announce(g, def);
-	}
-	return done;
-}
-
-/* A hash of the terms in which this node leads such groups, and of their
- * placements' versions. It is 0 without any. */
-static uint64_t
-hash_leads(const struct st_node *n, const struct cl_catalog *c)
-{
-	const struct st_group *g;
-	uint64_t sum = 0;
-
-	for (size_t at = 0; (g = st_group_next(n, &at));) {
-		const struct cl_object *o =
-		    cl_find(c, CL_PLACEMENT, g->gid.placement);
-		const uint64_t lead[] = {g->gid.placement, g->gid.slot,
-		    g->raft->term.round, o ? o->version : 0};
-
-		if (o && g->state == ST_GROUP_LEADING &&
-		    has_inherited(g, &o->u.placement))
-			sum += XXH3_64bits(lead, sizeof lead);
-	}
-	return sum;
-}
-
-void
-st_fill_sweep(struct st_node *n, struct arena *a)
-{
-	const struct cl_catalog *c = st_catalog_pin(n, a);
-	uint64_t leads = hash_leads(n, c);
-	uint64_t since =
-	    leads == n->fill.announced_leads ? n->fill.announced_version : 0;
-	const struct cl_object *o;
-	bool done = true;
-	size_t at = 0;
-
-	while (leads && n->state == ST_NODE_SERVING &&
-	       (o = cl_catalog_next_change(c, CL_INDEX, since, &at))) {
-		if (!o->deleted && o->u.index.version &&
-		    o->u.index.state == CL_INDEX_PUBLIC)
-			done &= announce_index(n, c, &o->u.index);
-		(void)priority_poll(world_mono_us(n->world));
-	}
-	n->fill.announced_leads = leads;
-	n->fill.announced_version = done ? cl_catalog_version(c) : since;
-	retry_indexes(n, a, c);
+	(void)st_index_announce(g, def);
 }
 
 void

@@ -103,25 +103,63 @@ fill_some(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 	st_slice_close(&rows);
 }
 
+static struct str
+row_of(const struct st_sorted_entry *e)
+{
+	return str_skip(e->key, CL_KEY_PREFIX + e->columns);
+}
+
+static bool
+is_entry(const struct st_sorted_entry *e)
+{
+	return e->kind == ST_SORTED_ENTRY || e->kind == ST_SORTED_POSTING;
+}
+
+/* Whether the row is certainly as the round has read it. */
+static bool
+is_current(const struct st_fill_part *p, uint32_t table,
+    const struct st_sorted_entry *e)
+{
+	return e->kind != ST_SORTED_UNKNOWN &&
+	       (!st_written_has(p->written, table, row_of(e)) ||
+		   mutate("index_sorted_unchecked"));
+}
+
+static struct str
+stored_value(struct buf *b, const struct st_sorted_entry *e)
+{
+	if (e->kind == ST_SORTED_POSTING)
+		return e->value;
+	b->len = 0;
+	st_index_value_put(b, e->columns);
+	if (e->value.len)
+		buf_str(b, e->value);
+	return buf_view(b);
+}
+
 static void
 put_sorted(struct kv *kv, struct st_indexes *x, struct st_index *i,
     const struct st_sorted_entry *e, struct buf *value, bool folded)
 {
-	if (e->kind == ST_SORTED_ENTRY) {
-		value->len = 0;
-		st_index_value_put(value, e->columns);
-		buf_str(value, e->value);
-		if (folded)
-			st_index_writes_add(
-			    &i->writes, x->arena, e->key, buf_view(value));
-		else
-			kv_put(kv, KV_INDEX, e->key, buf_view(value));
-	} else if (e->kind == ST_SORTED_POSTING) {
-		kv_put(kv, KV_INDEX, e->key, e->value);
-	} else if (e->value.len) {
+	if (folded)
+		st_index_writes_add(
+		    &i->writes, x->arena, e->key, stored_value(value, e));
+	else if (is_entry(e))
+		kv_put(kv, KV_INDEX, e->key, stored_value(value, e));
+	else if (e->value.len)
 		st_terms_count_row(x, i, kv,
 		    st_sorted_row_key(x->arena, i->def->table, e), e->value);
-	}
+}
+
+/* The ends of rows come last, and write other keys than their own. */
+static uint32_t
+run_length(const struct st_fill_part *p)
+{
+	uint32_t n = p->n;
+
+	while (n && !is_entry(&p->entries[n - 1]))
+		n--;
+	return n - p->n_written;
 }
 
 /* The entries of a row that may have changed since it was read are derived
@@ -139,16 +177,17 @@ fill_sorted(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 
 	buf_init(&value, s->arena);
 	s->rows = p->rows;
+	if (!i->looks_ahead)
+		kv_expect_run(kv, KV_INDEX, run_length(p));
 	for (uint32_t k = 0; k < p->n && !kv_failed(kv); k++) {
 		const struct st_sorted_entry *e = &p->entries[k];
-		struct str key, row,
-		    pk = str_skip(e->key, CL_KEY_PREFIX + e->columns);
+		struct str key, row;
 
-		if (owned && !cl_extent_has(owned, cl_key_slot_of(e->key), pk))
+		if (e->written ||
+		    (owned && !cl_extent_has(
+				  owned, cl_key_slot_of(e->key), row_of(e))))
 			continue;
-		if (e->kind != ST_SORTED_UNKNOWN && !doubted &&
-		    (!st_written_has(p->written, s->table, pk) ||
-			mutate("index_sorted_unchecked"))) {
+		if (!doubted && is_current(p, s->table, e)) {
 			if (!i->looks_ahead)
 				put_sorted(kv, x, i, e, &value, folded);
 			continue;
@@ -184,16 +223,25 @@ fill_part(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
 		s->r = p->end;
 }
 
-/* The engine appends keys faster than it inserts them between others, so the
- * first slice leaves its entries to the round that follows. */
+/* Whether the slice from `before` on has left rows to a round. */
+static bool
+precedes_round(const struct st_fill_slice *s, struct st_index_record before)
+{
+	return s->sorts && !before.upto.len && s->r.state == ST_INDEX_FILL;
+}
+
 static void
 fill_plain(struct kv *kv, struct st_fill_slice *s, struct st_indexes *x,
     struct st_index *i)
 {
-	bool first = s->r.state == ST_INDEX_NONE;
+	struct st_index_record before = s->r;
 
+	if (s->skips && !before.upto.len) {
+		s->r = (struct st_index_record){.state = ST_INDEX_FILL};
+		return;
+	}
 	fill_some(kv, s, x, i);
-	if (!first || !s->sorts || i->computed || s->r.state != ST_INDEX_FILL)
+	if (i->computed || !precedes_round(s, before))
 		return;
 	s->r.upto = STR_NONE;
 	s->rows = i->writes.n = 0;
@@ -236,10 +284,12 @@ st_fill_slice_job(struct kv *kv, void *arg)
 void
 st_fill_look_ahead_job(struct kv *kv, void *arg)
 {
-	struct st_fill_slice s = *(const struct st_fill_slice *)arg;
+	struct st_fill_slice *out = arg, s = *out;
+	struct st_index_record before;
 	struct st_indexes x;
 
 	st_index_read(kv, s.arena, s.index, s.gid.slot, &s.r);
+	before = s.r;
 	if (s.r.state >= ST_INDEX_WHOLE || s.r.state == ST_INDEX_CLEAR)
 		return;
 	st_indexes_open(&x, s.arena, s.catalog, s.table, s.gid.slot);
@@ -254,6 +304,58 @@ st_fill_look_ahead_job(struct kv *kv, void *arg)
 		else
 			fill_some(kv, &s, &x, &x.list[i]);
 		st_indexes_flush(&x, kv);
+		out->skips =
+		    !s.part && !x.list[i].faulted && precedes_round(&s, before);
 	}
 	sandbox_abandon_on(NULL);
+}
+
+/* ---- the joint job ---- */
+
+/* A group that has gained or lost rows is left to its own slice. Writing the
+ * record makes this job conflict with any that ends the group's round. */
+static bool
+joins(
+    struct kv *kv, const struct st_fill_joint *j, const struct st_fill_part *p)
+{
+	struct st_index_record r;
+
+	if (!p->joint ||
+	    p->extent_version != st_extent_version(j->catalog, p->gid))
+		return false;
+	st_index_read(kv, j->arena, j->def->id, p->gid.slot, &r);
+	if (r.state != ST_INDEX_FILL || !str_eq(r.text, p->token))
+		return false;
+	st_index_write(kv, j->arena, j->def->id, p->gid.slot, &r);
+	return true;
+}
+
+void
+st_fill_joint_job(struct kv *kv, void *arg)
+{
+	const struct st_fill_joint *j = arg;
+	const struct st_fill_sort *r = j->round;
+	bool folded = st_is_folded(kv, j->arena, j->def);
+	uint32_t *next = NEW_N(j->arena, uint32_t, r->n), n = 0;
+	bool *joined = NEW_N(j->arena, bool, r->n);
+	struct buf value;
+
+	for (uint32_t i = 0; i < r->n; i++) {
+		r->parts[i].n_written = 0;
+		joined[i] = !folded && joins(kv, j, &r->parts[i]);
+		n += joined[i] ? run_length(&r->parts[i]) : 0;
+	}
+	buf_init(&value, j->arena);
+	kv_expect_run(kv, KV_INDEX, n);
+	for (uint32_t k = 0; k < r->n_order && !kv_failed(kv); k++) {
+		uint16_t i = r->order[k];
+		struct st_fill_part *p = &r->parts[i];
+		struct st_sorted_entry *e = &p->entries[next[i]++];
+
+		e->written =
+		    joined[i] && is_entry(e) && is_current(p, j->def->table, e);
+		p->n_written += e->written;
+		if (e->written)
+			kv_put(kv, KV_INDEX, e->key, stored_value(&value, e));
+	}
 }

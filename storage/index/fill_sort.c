@@ -132,29 +132,44 @@ struct record {
 };
 
 static void
-add_record(struct page *p, const struct waiting *from, struct record r)
+begin_record(struct page *p, enum st_sorted_kind kind)
+{
+	p->record.len = 0;
+	buf_u8(&p->record, (uint8_t)kind);
+}
+
+/* p->record has the key. */
+static void
+end_record(struct page *p, const struct waiting *from, uint32_t bytes,
+    struct str value)
 {
 	const struct origin o = {
-	    r.bytes, (uint16_t)(from->part - p->sort->parts), from->slot};
-	size_t key_bytes = 1 + r.head.len + r.rest.len;
+	    bytes, (uint16_t)(from->part - p->sort->parts), from->slot};
+	size_t key_bytes = p->record.len;
 
-	p->record.len = 0;
-	buf_u8(&p->record, (uint8_t)r.kind);
-	buf_str(&p->record, r.head);
-	buf_str(&p->record, r.rest);
 	buf_put(&p->record, &o, sizeof o);
-	buf_str(&p->record, r.value);
+	if (value.len)
+		buf_str(&p->record, value);
 	st_sorting_add(p->sort->sorting, str_of(p->record.p, key_bytes),
 	    str_skip(buf_view(&p->record), key_bytes));
 }
 
 static void
-add_plain(struct page *p, const struct waiting *from, struct str key,
-    struct str pk, struct str projection)
+add_record(struct page *p, const struct waiting *from, struct record r)
 {
-	add_record(p, from,
-	    (struct record){ST_SORTED_ENTRY, (uint32_t)(key.len - pk.len),
-		.head = key, .value = projection});
+	begin_record(p, r.kind);
+	buf_str(&p->record, r.head);
+	buf_str(&p->record, r.rest);
+	end_record(p, from, r.bytes, r.value);
+}
+
+/* p->record has the entry's key. */
+static void
+end_entry(
+    struct page *p, const struct waiting *from, struct str pk, struct str row)
+{
+	end_record(p, from, (uint32_t)(p->record.len - 1 - pk.len),
+	    ex_index_projection(p->indexes.row, p->index->def, row));
 }
 
 static void
@@ -183,8 +198,9 @@ add_row(
     struct page *p, struct st_fill_part *part, struct str key, struct str row)
 {
 	const struct waiting from = {part, cl_key_slot_of(key)};
-	struct str pk = str_skip(key, CL_KEY_PREFIX), entry, value;
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
 	struct cl_row_head h;
+	bool has_entry;
 
 	part->read++;
 	if (!cl_row_head(row, &h))
@@ -204,11 +220,12 @@ add_row(
 		return true;
 	}
 	arena_reset(p->indexes.row);
-	if (st_index_entry(&p->indexes, p->index, key, row, &entry, &value))
+	begin_record(p, ST_SORTED_ENTRY);
+	if (ex_index_row_key(p->indexes.row, p->index->keys, pk, row,
+		&p->record, &has_entry))
 		return false;
-	if (entry.len)
-		add_plain(p, &from, str_skip(entry, CL_KEY_PREFIX), pk,
-		    st_index_value_projection(value));
+	if (has_entry)
+		end_entry(p, &from, pk, row);
 	return true;
 }
 
@@ -233,12 +250,13 @@ derive_waiting(struct page *p)
 			p->stopped = true;
 			return;
 		}
-		if (p->sort->inverted)
+		if (p->sort->inverted) {
 			add_postings(p, &p->waiting[i], d);
-		else if (d->key.len)
-			add_plain(p, &p->waiting[i], d->key, d->pk,
-			    ex_index_projection(
-				p->arena, p->index->def, d->row));
+		} else if (d->key.len) {
+			begin_record(p, ST_SORTED_ENTRY);
+			buf_str(&p->record, d->key);
+			end_entry(p, &p->waiting[i], d->pk, d->row);
+		}
 	}
 }
 
@@ -449,7 +467,8 @@ add_entry(struct window *w, struct str record, const struct origin *o,
 	part->entries[part->n++] =
 	    (struct st_sorted_entry){str_of(key, CL_KEY_PREFIX + rest.len),
 		value.len ? arena_str(w->arena, value) : STR_NONE,
-		kind == ST_SORTED_ROW_END ? 0 : o->bytes, kind};
+		kind == ST_SORTED_ROW_END ? 0 : o->bytes, kind, false};
+	w->sort->order[w->sort->n_order++] = o->part;
 	part->rows += kind != ST_SORTED_POSTING;
 	return part;
 }
@@ -495,10 +514,14 @@ st_fill_sort_window(
 {
 	struct window w = {a, s, rows, n->conf.resync_page, false};
 
-	for (uint32_t i = 0; i < s->n; i++) {
-		s->parts[i].entries = NULL;
-		s->parts[i].n = s->parts[i].cap = s->parts[i].rows = 0;
+	for (struct st_fill_part *p = s->parts; p < s->parts + s->n; p++) {
+		p->cap = WINDOW_PARTS < s->n ? 0 : rows;
+		p->entries = arena_alloc_raw(a, p->cap * sizeof *p->entries);
+		p->n = p->rows = p->n_written = 0;
+		p->joint = false;
 	}
+	s->order = arena_alloc_raw(a, WINDOW_PARTS * rows * sizeof *s->order);
+	s->n_order = 0;
 	engine_run_slow(
 	    n->engine, ENGINE_LANE_POOL, ENGINE_READ, window_job, &w);
 	if (w.ended)

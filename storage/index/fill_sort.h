@@ -1,8 +1,7 @@
 /* One round of a sorted local backfill
  * (doc/internals/indexes.md#sorted-backfill). Groups join it, it reads their
  * rows outside their lanes, and it then returns their entries in key order, a
- * window at a time. fill_slice.c writes each group's part of a window in that
- * group's lane. */
+ * window at a time. fill_slice.c writes the windows. */
 #ifndef STORAGE_INDEX_FILL_SORT_H
 #define STORAGE_INDEX_FILL_SORT_H
 
@@ -25,6 +24,7 @@ struct st_sorted_entry {
 	struct str value;
 	uint32_t columns; /* the bytes between the prefix and the primary key */
 	enum st_sorted_kind kind;
+	bool written; /* by the joint job (fill_slice.h) */
 };
 
 /* A group's share of a round. */
@@ -43,7 +43,9 @@ struct st_fill_part {
 	uint32_t read;                   /* rows of the last page */
 	struct st_sorted_entry *entries; /* of the last window */
 	uint32_t n, cap;
-	uint32_t rows; /* that they stand for */
+	uint32_t rows;      /* that they stand for */
+	bool joint;         /* the window's joint job includes the part */
+	uint32_t n_written; /* by that job */
 };
 
 struct st_fill_sort {
@@ -60,6 +62,9 @@ struct st_fill_sort {
 		ST_SORT_WRITING,
 		ST_SORT_ENDED /* the last window is out */
 	} phase;
+	/* The part of each entry of the last window, in key order. */
+	uint16_t *order;
+	uint32_t n_order;
 	uint32_t pass; /* the first part that is being read */
 	struct buf at; /* the last primary key that the pass has read */
 };

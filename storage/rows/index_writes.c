@@ -7,6 +7,9 @@
 #include "storage/engine/prefetch.h"
 #include "storage/rows/history.h"
 
+/* The engine packs no shorter run. */
+#define RUN_MIN 256u
+
 static uint64_t
 head_of(struct str key)
 {
@@ -76,10 +79,47 @@ is_put(const struct st_index_write *x)
 	return x->value.len && !x->removed;
 }
 
+/* Returns the length of the run of new entries from `first` on that has no
+ * stored entry within it, or 0 if that is shorter than RUN_MIN. Entries that
+ * fall between stored ones form no run, because later jobs would write between
+ * them too. */
+static uint32_t
+run_length(const struct st_index_writes *w, struct kv *kv, uint32_t first)
+{
+	uint32_t end = first;
+	struct str next, value;
+	struct kv_cur *c;
+	bool bounded;
+
+	while (end < first + RUN_MIN && end < w->n && is_put(&w->list[end]))
+		end++;
+	if (end < first + RUN_MIN)
+		return 0;
+	c = kv_open(kv, KV_INDEX);
+	bounded = kv_seek(c, w->list[first].key, &next, &value);
+	for (end = first; end < w->n && is_put(&w->list[end]) &&
+			  (!bounded || cl_key_cmp(w->list[end].key, next) < 0);)
+		end++;
+	kv_close(c);
+	return end - first < RUN_MIN ? 0 : end - first;
+}
+
+/* Declares the run that begins at `first`, if any. Returns the position at
+ * which to look for the next one. */
+static uint32_t
+declare_run(const struct st_index_writes *w, struct kv *kv, uint32_t first)
+{
+	uint32_t n = kv->buffered.diverts ? 0 : run_length(w, kv, first);
+
+	kv_expect_run(kv, KV_INDEX, n);
+	return first + (n ? n : RUN_MIN);
+}
+
 void
 st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 {
 	struct st_entry_batch batch = st_entry_batch_begin(kv, w->n);
+	uint32_t next_run = w->n < RUN_MIN ? w->n : 0;
 	struct buf scratch;
 
 	buf_init(&scratch, w->arena);
@@ -91,6 +131,8 @@ st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 			st_entry_batch_step(&batch);
 		else
 			st_change_buffer_route(kv, x->key, !is_put(x));
+		if (i == next_run)
+			next_run = declare_run(w, kv, i);
 		while (!batch.measures && kv_look_ahead(kv, &ahead, i, w->n))
 			if (!kv->buffered.diverts ||
 			    !(kv->buffered.removes || is_put(&w->list[ahead])))
@@ -106,6 +148,8 @@ st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 		else
 			kv_del(kv, KV_INDEX, x->key);
 	}
+	if (w->n >= RUN_MIN)
+		kv_expect_run(kv, KV_INDEX, 0);
 	st_entry_batch_end(&batch);
 	w->n = 0;
 }

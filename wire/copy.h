@@ -35,6 +35,8 @@ struct wire_copy_field {
 	bool null;
 	struct str bytes;
 	bool is_default; /* it is the default marker */
+	/* On input: it had escape sequences, which may stand for any byte. */
+	bool escaped;
 };
 
 struct wire_copy_in;

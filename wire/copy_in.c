@@ -1,5 +1,7 @@
 #include "wire/copy.h"
 
+#include "base/byte_search.h"
+
 /* The first line end of a file decides what all of them must be. */
 enum line_end { END_UNKNOWN, END_LF, END_CR, END_CRLF };
 
@@ -204,10 +206,7 @@ next_special(const struct wire_copy_in *in, struct str data, size_t i)
 
 	if (!i && data.p[0] == '\\')
 		return 0;
-	while (i < data.len && data.p[i] != mark && data.p[i] != '\n' &&
-	       data.p[i] != '\r')
-		i++;
-	return i;
+	return byte_search(data, i, (struct byte_set){0, mark, '\n', '\r'});
 }
 
 /* Advances in->scanned to the end of the line that `data` begins with, or as
@@ -282,7 +281,7 @@ struct fields {
 	uint32_t cap;
 };
 
-static void
+static inline void
 add_field(struct fields *f, bool null, struct str bytes)
 {
 	if (f->n == f->cap) {
@@ -296,11 +295,11 @@ add_field(struct fields *f, bool null, struct str bytes)
 }
 
 /* `raw` is the last field as it was written. */
-static void
+static inline void
 note_default(const struct wire_copy_opts *o, struct fields *f, struct str raw)
 {
-	f->v[f->n - 1].is_default =
-	    o->default_marker.p && str_eq(raw, o->default_marker);
+	if (o->default_marker.p)
+		f->v[f->n - 1].is_default = str_eq(raw, o->default_marker);
 }
 
 /* One escape after its backslash at s.p[*i]; *i moves to its last character. */
@@ -343,21 +342,28 @@ text_escape(struct str s, size_t *i)
 	return (char)v;
 }
 
-/* From `start` to the next delimiter; false when `mark` is in it, which takes
- * a closer look. */
-static bool
+/* Finds the field from `start` to the next delimiter. Returns false if `mark`
+ * comes first, and *field then ends there. */
+static inline bool
 plain_field(
     struct str line, size_t start, char delimiter, char mark, struct str *field)
 {
-	size_t left = line.len - start;
-	const char *p = line.p + start, *end = memchr(p, delimiter, left);
+	size_t end = byte_search(
+	    line, start, (struct byte_set){0, delimiter, mark, mark});
 
-	*field = str_of(p, end ? (size_t)(end - p) : left);
-	return !memchr(p, mark, field->len);
+	*field = str_of(line.p + start, end - start);
+	return end == line.len || line.p[end] == delimiter;
 }
 
 /* A longer field is unescaped in the input buffer, to save its memory. */
 #define IN_PLACE_MIN (4u << 20)
+
+static bool
+is_long_field(struct str line, size_t start, char delimiter)
+{
+	return line.len - start > IN_PLACE_MIN &&
+	       !memchr(line.p + start, delimiter, IN_PLACE_MIN + 1);
+}
 
 static void
 text_fields(const struct wire_copy_opts *o, struct str line, struct fields *f)
@@ -378,7 +384,7 @@ text_fields(const struct wire_copy_opts *o, struct str line, struct fields *f)
 			continue;
 		}
 		buf_init(&b, f->a);
-		if (raw.len > IN_PLACE_MIN) {
+		if (is_long_field(line, start, o->delimiter)) {
 			b.p = (uint8_t *)(uintptr_t)raw.p;
 			b.cap = line.len - start;
 		}
@@ -392,6 +398,7 @@ text_fields(const struct wire_copy_opts *o, struct str line, struct fields *f)
 		}
 		raw = str_of(line.p + start, i - start);
 		add_field(f, str_eq(raw, o->null), buf_view(&b));
+		f->v[f->n - 1].escaped = true;
 		note_default(o, f, raw);
 		if (i >= line.len)
 			return;

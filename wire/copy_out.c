@@ -1,59 +1,59 @@
+#include "base/byte_search.h"
 #include "base/guard_copy.h"
 #include "wire/copy.h"
+
+/* A search covers at most so many bytes between two polls. */
+#define SEARCH_MAX 4096u
+
+/* Returns the offset of the next byte of the set from `at` on, or v.len. */
+static inline size_t
+next_of(struct str v, size_t at, struct byte_set set)
+{
+	for (;;) {
+		size_t end = v.len - at > SEARCH_MAX ? at + SEARCH_MAX : v.len;
+
+		guard_poll();
+		at = byte_search(str_of(v.p, end), at, set);
+		if (at < end || end == v.len)
+			return at;
+	}
+}
 
 static void
 text_value(struct buf *b, char delimiter, struct str v)
 {
-	for (size_t i = 0; i < v.len; i++) {
-		char c = v.p[i], e = 0;
+	static const char letters[] = "btnvfr"; /* from \b to \r */
+	const struct byte_set special = {'\r' + 1, '\\', delimiter, delimiter};
 
-		guard_poll();
-		switch (c) {
-		case '\b':
-			e = 'b';
-			break;
-		case '\f':
-			e = 'f';
-			break;
-		case '\n':
-			e = 'n';
-			break;
-		case '\r':
-			e = 'r';
-			break;
-		case '\t':
-			e = 't';
-			break;
-		case '\v':
-			e = 'v';
-			break;
-		case '\\':
-			e = '\\';
-			break;
-		default:
-			if (c == delimiter)
-				e = c;
-		}
-		if (e) {
+	while (v.len) {
+		size_t plain = next_of(v, 0, special);
+		char c;
+
+		if (plain)
+			guard_append(b, str_of(v.p, plain));
+		if (plain == v.len)
+			return;
+		c = v.p[plain];
+		v = str_skip(v, plain + 1);
+		if (c >= '\b' || c == delimiter)
 			buf_u8(b, '\\');
-			buf_u8(b, (uint8_t)e);
-		} else {
-			buf_u8(b, (uint8_t)c);
-		}
+		buf_u8(b,
+		    (uint8_t)(c >= '\b' && c <= '\r' ? letters[c - '\b'] : c));
 	}
 }
 
 static bool
 csv_needs_quotes(const struct wire_copy_opts *o, struct str v, bool alone)
 {
+	const struct byte_set special = {
+	    '\r' + 1, o->delimiter, o->quote, o->quote};
+
 	if (str_eq(v, o->null) || (alone && str_eq(v, STR("\\."))))
 		return true;
-	for (size_t i = 0; i < v.len; i++) {
-		guard_poll();
+	for (size_t i = 0; (i = next_of(v, i, special)) < v.len; i++)
 		if (v.p[i] == o->delimiter || v.p[i] == o->quote ||
 		    v.p[i] == '\n' || v.p[i] == '\r')
 			return true;
-	}
 	return false;
 }
 

@@ -1,5 +1,6 @@
 #include "wire/copy.h"
 
+#include "base/byte_search.h"
 #include "regress/lib/cu.h"
 
 /* Reads all of `text`, fed in pieces of `step` bytes, and prints the rows as
@@ -168,7 +169,108 @@ what_is_written_reads_back(void)
 		}
 }
 
+static unsigned
+below(unsigned n)
+{
+	return (unsigned)rand() % n;
+}
+
+/* Mostly letters, with the special bytes and their neighbours in between. */
+static struct str
+random_value(struct arena *a, size_t len)
+{
+	static const char others[] =
+	    "\1\2\a\b\t\n\v\f\r\016[\\]\",.N\x80\x89\xff";
+	unsigned rarity = 1 + below(2 * (unsigned)len + 1);
+	char *p = arena_alloc_raw(a, len);
+
+	for (size_t i = 0; i < len; i++)
+		p[i] = below(rarity) ? 'a' : others[below(sizeof others - 1)];
+	return str_of(p, len);
+}
+
+static void
+a_search_finds_the_first_special_byte(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+
+	srand((unsigned)cu_seed());
+	for (int round = 0; round < 50000; round++, arena_reset(a)) {
+		struct str s = random_value(a, below(40));
+		struct byte_set set = {
+		    (uint8_t)below(16), '\\', (char)below(16), '\x89'};
+		size_t from = below((unsigned)s.len + 1), at = from;
+
+		while (at < s.len && (uint8_t)s.p[at] >= set.below &&
+		       !memchr((char[]){set.a, set.b, set.c}, s.p[at], 3))
+			at++;
+		MUST(byte_search(s, from, set) == at);
+	}
+	arena_free(a);
+}
+
+/* Writes a value byte by byte, as the formats define it. */
+static void
+put_plainly(struct buf *b, const struct wire_copy_opts *o, struct str v)
+{
+	static const char from[] = "\b\f\n\r\t\v\\", to[] = "bfnrtv\\";
+	bool quotes = !v.len;
+
+	for (size_t i = 0; i < v.len; i++)
+		quotes |= v.p[i] == o->delimiter || strchr("\"\r\n", v.p[i]);
+	if (o->csv) {
+		if (quotes)
+			buf_quoted(b, v, '"');
+		else
+			buf_str(b, v);
+		return;
+	}
+	for (size_t i = 0; i < v.len; i++) {
+		const char *at = strchr(from, v.p[i]);
+
+		if (at || v.p[i] == o->delimiter)
+			buf_u8(b, '\\');
+		buf_u8(b, (uint8_t)(at ? to[at - from] : v.p[i]));
+	}
+}
+
+static void
+random_values_are_escaped_and_read_back(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+
+	srand((unsigned)cu_seed());
+	for (int round = 0; round < 10000; round++, arena_reset(a)) {
+		struct wire_copy_field f[2] = {
+		    {.bytes = random_value(a, below(round % 50 ? 30 : 10000))},
+		    {.bytes = random_value(a, below(30))}};
+		struct wire_copy_opts o;
+		struct buf got, want;
+		struct err *e;
+
+		wire_copy_defaults(&o, below(2));
+		o.delimiter = "\t,\1\v"[below(4)];
+		buf_init(&got, a);
+		buf_init(&want, a);
+		wire_copy_out_line(&got, &o, f, 2);
+		for (int i = 0; i < 2; i++) {
+			put_plainly(&want, &o, f[i].bytes);
+			buf_u8(&want, (uint8_t)(i ? '\n' : o.delimiter));
+		}
+		MUST(str_eq(buf_view(&got), buf_view(&want)));
+		MUST(cu_str_equal(
+		    rows(a, &o, buf_view(&got), 1 + below(100), &e),
+		    arena_printf(a, "%.*s|%.*s;", STR_FMT(f[0].bytes),
+			STR_FMT(f[1].bytes))));
+	}
+	arena_free(a);
+}
+
 CU_MAIN("wire/copy",
+    {"a_search_finds_the_first_special_byte",
+	a_search_finds_the_first_special_byte},
+    {"random_values_are_escaped_and_read_back",
+	random_values_are_escaped_and_read_back},
     {"text_format_reads_escapes_and_nulls_however_cut",
 	text_format_reads_escapes_and_nulls_however_cut},
     {"csv_format_reads_quotes_and_newlines_however_cut",

@@ -139,14 +139,15 @@ int_bytes(uint64_t u)
 void
 cl_key_int_body(struct buf *b, bool desc, int64_t v)
 {
-	uint64_t u = (uint64_t)v;
-	unsigned n = int_bytes(v < 0 ? ~u : u);
-	uint8_t out[9];
+	unsigned n = int_bytes(v < 0 ? ~(uint64_t)v : (uint64_t)v);
+	unsigned head = v < 0 ? INT_ZERO - 1 - n : INT_ZERO + n;
+	uint64_t u = desc ? ~(uint64_t)v : (uint64_t)v;
+	uint8_t *to = buf_reserve(b, 1 + n);
 
-	out[0] = (uint8_t)(v < 0 ? INT_ZERO - 1 - n : INT_ZERO + n);
-	for (unsigned i = 0; i < n; i++)
-		out[1 + i] = (uint8_t)(u >> 8 * (n - 1 - i));
-	cl_key_body(b, desc, out, 1 + n);
+	b->len += 1 + n;
+	to[0] = (uint8_t)(desc ? ~head : head);
+	for (; n; n--, u >>= 8)
+		to[n] = (uint8_t)u;
 }
 
 bool

@@ -15,16 +15,30 @@
 void
 cl_row_begin(struct buf *b, uint8_t flags)
 {
+	uint8_t *to = buf_reserve(b, CL_ROW_HEADER);
+
 	ASSERT(!(flags & ~ROW_FLAGS));
-	buf_u8(b, CL_ROW_FORMAT);
-	buf_u8(b, flags);
-	buf_le64(b, 0);
+	memset(to, 0, CL_ROW_HEADER);
+	to[0] = CL_ROW_FORMAT;
+	to[1] = flags;
+	b->len += CL_ROW_HEADER;
 }
 
 void
 cl_row_col(struct buf *b, uint32_t id, enum cl_tag tag, struct str v)
 {
 	ASSERT(id && tag <= CL_TAG_MAX);
+	/* Most columns have an id and a length of one byte each, and fit. */
+	if ((id | v.len) < 0x80 && v.len && v.len + 3 <= b->cap - b->len) {
+		uint8_t *to = b->p + b->len;
+
+		b->len += v.len + 3;
+		to[0] = (uint8_t)id;
+		to[1] = (uint8_t)tag;
+		to[2] = (uint8_t)v.len;
+		memcpy(to + 3, v.p, v.len);
+		return;
+	}
 	buf_varint(b, id);
 	buf_u8(b, (uint8_t)tag);
 	buf_varint(b, v.len);

@@ -2,6 +2,7 @@
 
 #include "base/utf8.h"
 #include "expr/routines.h"
+#include "expr/val_set.h"
 
 #define MESSAGE_VALUE_MAX (64u << 10)
 
@@ -85,7 +86,7 @@ ex_in(struct arena *a, const struct ex_env *env, uint32_t type, int32_t typmod,
 {
 	struct input in = {a, env, typmod, text, false, out};
 
-	*out = val_null(type);
+	val_set_null(out, type);
 	return ex_guarded(
 	    a, text.len < EX_LONG_VALUE ? NULL : env, read_value, &in);
 }
@@ -96,7 +97,7 @@ ex_recv(struct arena *a, uint32_t type, int32_t typmod, struct str bytes,
 {
 	struct input in = {a, NULL, typmod, bytes, true, out};
 
-	*out = val_null(type);
+	val_set_null(out, type);
 	return bytes.len < EX_LONG_VALUE
 		   ? ex_guarded(a, NULL, read_value, &in)
 		   : guard_run_ambient(a, read_value, &in);

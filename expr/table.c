@@ -12,6 +12,7 @@
 #include "expr/record/stored.h"
 #include "expr/scalar/tid.h"
 #include "expr/table_missing.h"
+#include "expr/type_impl.h"
 
 static const struct cl_column *
 pkey_column(const struct cl_table *t, uint32_t i)
@@ -248,7 +249,7 @@ put_column(const struct cl_table *t, const struct cl_column *c, struct val v,
 		    ex_type_format(body->arena, v.type, -1), STR_FMT(t->name));
 	if (c->layouts.len)
 		TRY(ex_records_store(body->arena, c->layouts, &v));
-	if (v.type == EX_TEXT || v.type == EX_BYTEA) {
+	if (type->row_enc == ex_row_enc_bytes) {
 		*bytes = v.u.s;
 	} else {
 		body->len = 0;

@@ -59,9 +59,10 @@ static const struct ex_type *const core[] = {
 
 static const struct ex_type *types[TYPES_MAX];
 static uint8_t n_types;
-static uint8_t by_oid[OID_END]; /* index + 1 */
-static uint8_t by_extension_oid[EX_EXTENSION_TYPE(EX_EXTENSION_TYPES_MAX) -
-				EX_EXTENSION_TYPE(0)];
+static const struct ex_type *by_oid[OID_END];
+static const struct ex_type
+    *by_extension_oid[EX_EXTENSION_TYPE(EX_EXTENSION_TYPES_MAX) -
+		      EX_EXTENSION_TYPE(0)];
 
 /* The entries of user types, by the top five bits of the OID. */
 #define USER_SHIFT 27
@@ -84,9 +85,9 @@ add_entry(const struct ex_type *t)
 	ASSERT(t->oid < OID_END || ex_is_extension_type(t->oid));
 	types[n_types++] = t;
 	if (t->oid < OID_END)
-		by_oid[t->oid] = n_types;
+		by_oid[t->oid] = t;
 	else
-		by_extension_oid[t->oid - EX_EXTENSION_TYPE(0)] = n_types;
+		by_extension_oid[t->oid - EX_EXTENSION_TYPE(0)] = t;
 }
 
 static void
@@ -144,15 +145,11 @@ ex_type_at(size_t n)
 const struct ex_type *
 ex_type(uint32_t oid)
 {
-	uint8_t at;
-
 	if (oid < OID_END)
-		at = by_oid[oid];
-	else if (ex_is_extension_type(oid))
-		at = by_extension_oid[oid - EX_EXTENSION_TYPE(0)];
-	else
-		return user_types[oid >> USER_SHIFT];
-	return at ? types[at - 1] : NULL;
+		return by_oid[oid];
+	if (ex_is_extension_type(oid))
+		return by_extension_oid[oid - EX_EXTENSION_TYPE(0)];
+	return user_types[oid >> USER_SHIFT];
 }
 
 static bool

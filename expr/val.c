@@ -21,6 +21,7 @@ val_has_bytes(uint32_t type)
 	case EX_VOID:
 		return false;
 	case EX_TEXT:
+	case EX_UUID:
 		return true;
 	default:
 		return !ex_type(type) || !ex_type(type)->by_value;

@@ -5,6 +5,8 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "base/ascii.h"
+#include "base/not_zeroed.h"
 #include "expr/datetime/datetime_text.h"
 
 enum {
@@ -42,6 +44,7 @@ struct reader {
 	struct arena *arena;
 	const struct ex_env *env;
 	bool time_only;
+	bool needs_zone; /* the session's, if the text has none */
 	unsigned have;
 	struct dt_tm tm;
 	enum dt_kind kind;
@@ -749,9 +752,75 @@ finish(struct reader *r, struct dt_parsed *out)
 	} else {
 		if (r->have & HAVE_DST)
 			return DT_BAD;
-		out->zone = dt_zone_env(r->env);
+		if (r->needs_zone)
+			out->zone = dt_zone_env(r->env);
 	}
 	return DT_OK;
+}
+
+/* Takes `before` and two digits, if their number is at most `max`. */
+static inline bool
+take_two(struct str *s, char before, int max, int *out)
+{
+	if (s->len < 3 || s->p[0] != before || !ascii_is_digit(s->p[1]) ||
+	    !ascii_is_digit(s->p[2]))
+		return false;
+	*out = (s->p[1] - '0') * 10 + (s->p[2] - '0');
+	*s = str_skip(*s, 3);
+	return *out <= max;
+}
+
+/* Takes " hh:mm:ss", and up to six digits of a fraction. */
+static bool
+take_iso_clock(struct str *s, struct dt_tm *tm)
+{
+	if (!take_two(s, ' ', 23, &tm->hour) ||
+	    !take_two(s, ':', 59, &tm->min) || !take_two(s, ':', 59, &tm->sec))
+		return false;
+	if (!str_take_char(s, '.'))
+		return true;
+	for (int unit = DT_SEC / 10; unit && s->len && ascii_is_digit(s->p[0]);
+	     unit /= 10, *s = str_skip(*s, 1))
+		tm->us += (s->p[0] - '0') * unit;
+	return true;
+}
+
+/* Reads "yyyy-mm-dd[ hh:mm:ss[.ffffff][+hh[:mm]]]", the form of dumps, without
+ * dividing it into fields. It means the same in every DateStyle. Returns false
+ * for any other text, and leaves the reader in no defined state. */
+static bool
+take_iso(struct reader *r, struct str s)
+{
+	int hours, minutes = 0;
+	char sign;
+
+	if (s.len < 4)
+		return false;
+	for (size_t i = 0; i < 4; i++) {
+		if (!ascii_is_digit(s.p[i]))
+			return false;
+		r->tm.ymd.year = r->tm.ymd.year * 10 + (s.p[i] - '0');
+	}
+	s = str_skip(s, 4);
+	r->have = HAVE_DATE;
+	if (!take_two(&s, '-', 12, &r->tm.ymd.month) ||
+	    !take_two(&s, '-', 31, &r->tm.ymd.day))
+		return false;
+	if (!s.len)
+		return true;
+	r->have |= HAVE_TIME;
+	if (!take_iso_clock(&s, &r->tm))
+		return false;
+	if (!s.len)
+		return true;
+	r->have |= HAVE_ZONE;
+	sign = s.p[0] == '-' ? '-' : '+';
+	if (!take_two(&s, sign, 15, &hours) ||
+	    (s.len && !take_two(&s, ':', 59, &minutes)))
+		return false;
+	r->zone = dt_zone_fixed(
+	    (hours * 3600 + minutes * 60) * (sign == '-' ? -1 : 1));
+	return !s.len;
 }
 
 static enum dt_fail
@@ -771,19 +840,37 @@ read_all(struct reader *r, struct str text, struct dt_parsed *out)
 	return finish(r, out);
 }
 
+static void
+begin(struct reader *r, struct arena *a, const struct ex_env *env,
+    enum dt_target target)
+{
+	/* A copy is faster than the string instruction that would clear it. */
+	static const struct reader blank;
+
+	memcpy(r, &blank, sizeof *r);
+	r->arena = a;
+	r->env = env;
+	r->time_only = target == DT_T_TIME || target == DT_T_TIMETZ;
+	r->needs_zone = target != DT_T_DATE && target != DT_T_TIMESTAMP;
+}
+
 struct err *
 dt_parse(struct arena *a, const struct ex_env *env, struct str text,
     enum dt_target target, struct dt_parsed *out)
 {
 	static const char *const names[] = {"date", "time",
 	    "time with time zone", "timestamp", "timestamp with time zone"};
-	struct reader r = {.arena = a,
-	    .env = env,
-	    .time_only = target == DT_T_TIME || target == DT_T_TIMETZ};
+	struct reader r NOT_ZEROED;
 	enum dt_fail bad;
 
 	memset(out, 0, sizeof(*out));
-	bad = read_all(&r, text, out);
+	begin(&r, a, env, target);
+	if (!r.time_only && take_iso(&r, text)) {
+		bad = finish(&r, out);
+	} else {
+		begin(&r, a, env, target);
+		bad = read_all(&r, text, out);
+	}
 	if (r.err)
 		return r.err;
 	return bad ? dt_fail_err(a, bad, names[target], text) : NULL;

@@ -20,12 +20,16 @@ put_bc(struct buf *b, int64_t year)
 /* Writes `before`, unless it is 0, and a number below 100 in two digits. The
  * ISO forms avoid printf, which would take most of the time of sending a row.
  */
-static void
+static inline void
 put_two(struct buf *b, char before, int64_t n)
 {
-	char text[] = {before, (char)('0' + n / 10), (char)('0' + n % 10)};
+	char *to = b->cap - b->len >= 3 ? b->p + b->len : buf_reserve(b, 3);
 
-	buf_put(b, text + !before, sizeof text - !before);
+	b->len += before ? 3 : 2;
+	if (before)
+		*to++ = before;
+	to[0] = (char)('0' + n / 10);
+	to[1] = (char)('0' + n % 10);
 }
 
 void
@@ -37,7 +41,10 @@ dt_put_seconds(struct buf *b, int64_t sec, int64_t us, int width)
 		buf_printf(b, "%0*lld", width, (long long)sec);
 	if (!us)
 		return;
-	buf_printf(b, ".%06lld", (long long)us);
+	ASSERT(us > 0 && us < DT_SEC);
+	put_two(b, '.', us / 10000);
+	put_two(b, 0, us / 100 % 100);
+	put_two(b, 0, us % 100);
 	while (b->p[b->len - 1] == '0')
 		b->len--;
 }
@@ -94,11 +101,14 @@ dt_put_offset(struct buf *b, int32_t east)
 {
 	int32_t s = abs(east);
 
-	buf_printf(b, "%c%02d", east < 0 ? '-' : '+', s / 3600);
+	buf_u8(b, east < 0 ? '-' : '+');
+	if (s / 3600 >= 100)
+		buf_printf(b, "%d", s / 3600 / 100);
+	put_two(b, 0, s / 3600 % 100);
 	if (s % 3600)
-		buf_printf(b, ":%02d", s / 60 % 60);
+		put_two(b, ':', s / 60 % 60);
 	if (s % 60)
-		buf_printf(b, ":%02d", s % 60);
+		put_two(b, ':', s % 60);
 }
 
 static void

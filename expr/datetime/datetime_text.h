@@ -57,7 +57,9 @@ struct dt_parsed {
 	enum dt_kind kind;
 	struct dt_tm tm; /* of a time without a date: today */
 	bool has_zone;
-	struct dt_zone zone; /* written, or the session's */
+	/* As written, or the session's. Dates and plain timestamps get only the
+	 * first. */
+	struct dt_zone zone;
 };
 struct err *dt_parse(struct arena *a, const struct ex_env *env, struct str text,
     enum dt_target target, struct dt_parsed *out);

@@ -1,5 +1,6 @@
 #include "expr/datetime/datetime_text.h"
 #include "expr/type_impl.h"
+#include "expr/val_set.h"
 
 static struct err *
 out_of_range(struct arena *a, struct str text)
@@ -33,7 +34,7 @@ date_in(struct arena *a, const struct ex_env *env, struct str text,
 		days = EX_DATE_MIN;
 		break;
 	}
-	*out = val_int(EX_DATE, days);
+	val_set_int(out, EX_DATE, days);
 	return NULL;
 }
 

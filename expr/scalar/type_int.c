@@ -1,12 +1,14 @@
 /* int2, int4, int8 and oid; regclass, an oid that is written as a name. */
 #include <ctype.h>
 
+#include "base/ascii.h"
 #include "expr/extension/extension.h"
 #include "expr/level.h"
 #include "expr/numeric/digits.h"
 #include "expr/scalar/oid.h"
 #include "expr/scalar/reg.h"
 #include "expr/type_impl.h"
+#include "expr/val_set.h"
 
 struct width {
 	uint32_t type;
@@ -50,16 +52,16 @@ int_in(struct arena *a, const struct ex_env *env, const struct width *w,
 	bool neg = false;
 	int64_t v = 0;
 
-	while (t.len && isspace((unsigned char)t.p[0]))
+	while (t.len && ascii_is_space(t.p[0]))
 		t = str_skip(t, 1);
 	if (t.len && (t.p[0] == '-' || t.p[0] == '+')) {
 		neg = t.p[0] == '-';
 		t = str_skip(t, 1);
 	}
-	if (!t.len || !isdigit((unsigned char)t.p[0]))
+	if (!t.len || !ascii_is_digit(t.p[0]))
 		return ex_bad_text(a, w->name, text);
 	digits = t;
-	for (; t.len && isdigit((unsigned char)t.p[0]); t = str_skip(t, 1)) {
+	for (; t.len && ascii_is_digit(t.p[0]); t = str_skip(t, 1)) {
 		int d = t.p[0] - '0';
 
 		/* Downwards, for the sake of the smallest value. */
@@ -68,14 +70,14 @@ int_in(struct arena *a, const struct ex_env *env, const struct width *w,
 		    v < (neg ? w->min : -w->max))
 			return ex_bad_range(a, w->name, text);
 	}
-	while (t.len && isspace((unsigned char)t.p[0]))
+	while (t.len && ascii_is_space(t.p[0]))
 		t = str_skip(t, 1);
 	if (t.len && w->type != EX_OID && w->type != EX_REGCLASS &&
 	    ex_has_number_forms(env))
 		return spelled_in(a, w, text, digits, neg, out);
 	if (t.len)
 		return ex_bad_text(a, w->name, text);
-	*out = val_int(w->type, neg ? v : -v);
+	val_set_int(out, w->type, neg ? v : -v);
 	return NULL;
 }
 

@@ -3,6 +3,7 @@
 #include "base/guard_copy.h"
 #include "base/utf8.h"
 #include "expr/type_impl.h"
+#include "expr/val_set.h"
 
 #define NAME_MAX_LEN 63
 
@@ -83,7 +84,7 @@ static struct err *
 plain(struct arena *a, uint32_t type, struct str text, struct val *out)
 {
 	TRY(ex_check_utf8(a, text));
-	*out = val_str(type, guard_copy(arena_alloc_raw(a, text.len), text));
+	val_set_str(out, type, guard_copy(arena_alloc_raw(a, text.len), text));
 	return NULL;
 }
 

@@ -1,4 +1,5 @@
 /* Expressions that stand alone, and rows that come without a statement. */
+#include "expr/val_set.h"
 #include "sql/access/need.h"
 #include "sql/bind/domain_input.h"
 #include "sql/bind/privilege.h"
@@ -272,7 +273,7 @@ sql_insert_row(struct sql_inserter *in, const struct val *vals)
 	in->begun = true;
 	arena_reset(in->scratch);
 	for (uint32_t i = 0; i < t->n_columns; i++) {
-		in->row[i] = val_null(t->columns[i].type);
+		val_set_null(&in->row[i], t->columns[i].type);
 		if (in->change.defaults[i])
 			TRY(ex_eval(&ctx, in->change.defaults[i], &in->row[i]));
 	}

@@ -1,5 +1,6 @@
 #include "sql/value.h"
 
+#include "base/guard_copy.h"
 #include "expr/scalar/integer.h"
 #include "sql/sql.h"
 
@@ -25,10 +26,19 @@ sql_cast(struct arena *a, const struct ex_env *ex, struct val v, uint32_t type,
 struct val *
 sql_row_copy(struct arena *a, const struct val *row, uint32_t n)
 {
-	struct val *copy = NEW_N(a, struct val, n ? n : 1);
+	struct val *copy;
 
-	for (uint32_t i = 0; i < n; i++)
-		copy[i] = val_copy(a, row[i]);
+	if (!n)
+		return NEW(a, struct val);
+	copy = arena_alloc_raw(a, n * sizeof *copy);
+	/* Not val_copy: passing each value in and out costs more than all else
+	 * here. */
+	for (uint32_t i = 0; i < n; i++) {
+		copy[i] = row[i];
+		if (!row[i].null && val_has_bytes(row[i].type))
+			copy[i].u.s = guard_copy(
+			    arena_alloc_raw(a, row[i].u.s.len), row[i].u.s);
+	}
 	return copy;
 }
 

@@ -16,6 +16,8 @@
 #define OUT_PIECE ((4u << 20) - 1024)
 /* How far ahead Sync is looked for. */
 #define LOOK_MAX 4096u
+/* Short CopyData messages are joined up to this size. */
+#define JOINED_MAX 8192u
 
 static enum gw_read
 status(struct gw_session *s, enum stream_status st)
@@ -353,6 +355,33 @@ gw_session_stream(struct gw_session *s)
 	return s->stream;
 }
 
+/* Appends the CopyData messages that have arrived whole after `first`. Clients
+ * such as pg_restore send one for each row, and their bounds have no meaning.
+ */
+static struct str
+join_copy_data(struct gw_session *s, struct str first)
+{
+	struct str all, rest;
+	struct buf b;
+
+	if (first.len > JOINED_MAX / 2 || !stream_buffered(s->stream) ||
+	    stream_peek(s->stream, 1, WORLD_FOREVER, &all) != STREAM_OK)
+		return first;
+	buf_init(&b, s->msg_arena);
+	buf_reserve(&b, JOINED_MAX);
+	buf_str(&b, first);
+	for (rest = all; rest.len >= 5 && rest.p[0] == WIRE_COPY_DATA;) {
+		size_t len = be32(rest.p + 1);
+
+		if (len < 4 || len >= rest.len || len - 4 > JOINED_MAX - b.len)
+			break;
+		buf_put(&b, rest.p + 5, len - 4);
+		rest = str_skip(rest, 1 + len);
+	}
+	stream_consume(s->stream, all.len - rest.len);
+	return buf_view(&b);
+}
+
 struct err *
 gw_session_copy_read(struct gw_portal *p, struct gw_copy_input *out)
 {
@@ -387,7 +416,7 @@ gw_session_copy_read(struct gw_portal *p, struct gw_copy_input *out)
 	case WIRE_COPY_DATA:
 		if (s->in.no_memory)
 			return ERR(a, ERRCODE_OUT_OF_MEMORY, "out of memory");
-		out->data = body;
+		out->data = join_copy_data(s, body);
 		return memory_is_short() ? arena_check(a) : NULL;
 	case WIRE_COPY_DONE:
 		out->last = true;

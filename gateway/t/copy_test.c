@@ -436,6 +436,56 @@ what_comes_first_in_a_copy_fails_first(void)
 	in_rig(first_error_body);
 }
 
+/* Sends the text in short messages, which also divide its characters. */
+static void
+send_in_pieces(struct rig *r, struct str text)
+{
+	while (text.len) {
+		size_t n = (size_t)rand() % 40;
+
+		n = n < text.len ? n : text.len;
+		say(r, 'd', str_of(text.p, n));
+		text = str_skip(text, n);
+		if (rand() % 500 == 0)
+			say(r, 'H', STR_NONE);
+		if (rand() % 500 == 0)
+			pass(r, SECOND);
+	}
+}
+
+static void
+pieces_body(struct rig *r)
+{
+	static const struct str invalid[] = {
+	    STR("0\t\xff\n"), STR("\\xff\tx\n"), STR("\0\tx\n")};
+	struct buf b;
+
+	srand((unsigned)cu_seed());
+	buf_init(&b, r->arena);
+	for (int i = 1; i <= 2000; i++)
+		buf_printf(&b, "%d\t\u20ac%d\\xc3\\xa9\n", i, i);
+	for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+		begin_copy(r);
+		send_in_pieces(r, buf_view(&b));
+		send_in_pieces(r, invalid[i]);
+		send_in_pieces(r, buf_view(&b));
+		end_copy(r);
+		CHECK_STR(r->sqlstate, "22021");
+	}
+	begin_copy(r);
+	send_in_pieces(r, buf_view(&b));
+	end_copy(r);
+	CHECK_STR(r->tag, "COPY 2000");
+	run(r, "select from t where v = '\u20ac' || id || '\u00e9'");
+	CHECK(r->rows == 2000);
+}
+
+static void
+the_bounds_of_messages_have_no_meaning(void)
+{
+	in_rig(pieces_body);
+}
+
 /* ---- results ---- */
 
 /* More than what gateway and stream hold for a client that does not read. */
@@ -583,6 +633,8 @@ CU_MAIN("gateway/copy",
     {"a_cancel_ends_a_copy_that_writes", a_cancel_ends_a_copy_that_writes},
     {"what_comes_first_in_a_copy_fails_first",
 	what_comes_first_in_a_copy_fails_first},
+    {"the_bounds_of_messages_have_no_meaning",
+	the_bounds_of_messages_have_no_meaning},
     {"a_client_may_read_as_slowly_as_it_likes",
 	a_client_may_read_as_slowly_as_it_likes},
     {"statement_timeout_counts_while_a_client_reads",

@@ -407,8 +407,9 @@ needs_unshared(const struct gw_stmt *s, const struct sql_write *w,
 	       !mutate("key_change_shared");
 }
 
+/* The row is encoded in `scratch`. */
 static struct err *
-write_one(struct writing *wr, struct sql_write *w)
+write_one(struct writing *wr, struct arena *scratch, struct sql_write *w)
 {
 	struct gw_overlay_source *os = wr->os;
 	const struct gw_row_change *known =
@@ -457,12 +458,12 @@ write_one(struct writing *wr, struct sql_write *w)
 				 (old ? old->same_columns : UINT32_MAX);
 	c.inserted = old ? old->inserted : w->kind == SQL_INSERT;
 	TRY(mark_ignored_keys(wr, w, old, &c));
-	TRY(gw_source_encode_large(&os->src, wr->arena, w, &c.value));
+	TRY(gw_source_encode_large(&os->src, scratch, w, &c.value));
 	sql_count_write(&os->src.base, w->key.len + c.value.len);
 	note_large(os, w, old, &c);
 	if (wr->captured && !old)
 		gw_overwrite_note(os->overlay, w, &c);
-	c.value = gw_xmin_for_write(os->src.stmt, wr->arena, w, c.value);
+	c.value = gw_xmin_for_write(os->src.stmt, scratch, w, c.value);
 	TRY(gw_overlay_put(os->overlay, &c));
 	if (wr->captured)
 		gw_capture_row(wr->captured, w, c.value);
@@ -645,6 +646,25 @@ gw_overlay_lock_writes(struct sql_source *s, struct arena *a,
 	return NULL;
 }
 
+/* The overlay copies each encoded row, so all rows can use the same memory. The
+ * capture for a slot keeps them until the end of the call. */
+static struct err *
+write_each(struct writing *wr)
+{
+	bool reuses = wr->n > 1 && !wr->captured;
+	struct arena *scratch =
+	    reuses ? arena_new(wr->arena, "row") : wr->arena;
+
+	for (size_t i = 0; i < wr->n; i++) {
+		TRY(write_one(wr, scratch, &wr->w[i]));
+		if (reuses)
+			arena_reset(scratch);
+		if ((i + 1) % BULK_WRITES == 0)
+			TRY(gw_stmt_breathe(wr->os->src.stmt, wr->arena));
+	}
+	return NULL;
+}
+
 static struct err *
 keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
     size_t n, bool last)
@@ -663,11 +683,8 @@ keep(struct gw_overlay_source *os, struct arena *a, struct sql_write *w,
 	}
 	if (!e)
 		e = gw_capture_prepare(os, own, w, n, &wr.captured);
-	for (size_t i = 0; i < n && !e; i++) {
-		e = write_one(&wr, &w[i]);
-		if (!e && (i + 1) % BULK_WRITES == 0)
-			e = gw_stmt_breathe(os->src.stmt, own);
-	}
+	if (!e)
+		e = write_each(&wr);
 	if (!e)
 		e = gw_exclusion_check(os, a, w, n, wr.looked_up);
 	if (!e)

@@ -8,6 +8,7 @@
 #include "expr/guarded.h"
 #include "expr/input.h"
 #include "expr/input_error.h"
+#include "expr/val_set.h"
 #include "expr/xml/xml.h"
 #include "gateway/commands/utility/copy_direct.h"
 #include "gateway/commands/utility/copy_options.h"
@@ -84,6 +85,15 @@ stored_columns(struct arena *a, const struct cl_table *t, struct sql_copy copy,
 
 /* ---- from the client ---- */
 
+/* How a field becomes a value of its column. */
+struct field_plan {
+	uint32_t type;
+	int32_t input_typmod;
+	const struct ex_type *fitter; /* applies the column's typmod; or NULL */
+	bool is_sample_time;
+	bool unregistered; /* register_text has yet to run */
+};
+
 struct copy_from {
 	struct gw_session *s;
 	struct gw_portal *p;
@@ -105,7 +115,9 @@ struct copy_from {
 	uint64_t offered; /* rows, to the inserter */
 	bool with_types;  /* each line ends with the types column */
 	uint32_t *types;  /* which it lists, by column of the table; or NULL */
-	bool *registered; /* by field: register_text has run */
+	struct field_plan *fields;
+	struct val *vals; /* of the line, by field */
+	struct str raw;   /* the line as it came */
 	/* What an error would be about: a column's text, or (NULL) a line's. */
 	const struct cl_column *column;
 	struct str text;
@@ -144,7 +156,7 @@ static void
 about_line(struct copy_from *c)
 {
 	c->column = NULL;
-	c->text = wire_copy_in_raw(c->in);
+	c->text = c->raw;
 }
 
 static struct err *
@@ -184,14 +196,13 @@ is_integer(struct str s)
 
 /* The time of a sample may be a number of milliseconds since 1970. */
 static struct err *
-text_value(struct copy_from *c, uint32_t type, struct val *out)
+text_value(struct copy_from *c, const struct field_plan *plan, struct val *out)
 {
-	int32_t typmod = ex_input_typmod(type, c->column->typmod);
-
-	if (!sql_series_is_time(c->table, c->column) || !is_integer(c->text))
-		return ex_in(c->line, &c->p->ex, type, typmod, c->text, out);
+	if (!plan->is_sample_time || !is_integer(c->text))
+		return ex_in(c->line, &c->p->ex, plan->type, plan->input_typmod,
+		    c->text, out);
 	TRY(ex_in(c->line, &c->p->ex, EX_INT8, -1, c->text, out));
-	out->type = type;
+	out->type = plan->type;
 	return ex_time_of_unix_ms(c->line, out->u.i, &out->u.i);
 }
 
@@ -202,7 +213,7 @@ register_text(struct copy_from *c, uint32_t i)
 	struct sql_new_column column = {
 	    c->table->id, arena_cstr(c->p->arena, c->cols[i]->name), EX_TEXT};
 
-	c->registered[i] = true;
+	c->fields[i].unregistered = false;
 	return gw_txn_columns_add(c->s, c->p,
 	    &(struct sql_prepared){.new_columns = &column, .n_new = 1});
 }
@@ -212,38 +223,39 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
     struct val *out)
 {
 	const struct cl_column *col = c->cols[i];
-	uint32_t type = col->type == EX_UNKNOWN ? EX_TEXT : col->type;
-	const struct ex_type *t = ex_type(type);
+	const struct field_plan *plan = &c->fields[i];
 	struct str text = f->bytes;
 
-	*out = val_null(type);
+	val_set_null(out, plan->type);
 	if (!c->format.opts.binary)
 		about_line(c);
 	if (f->is_default)
 		return sql_insert_default(c->ins, c->line, i, out);
 	if (f->null)
 		return NULL;
-	if (col->type == EX_UNKNOWN && !c->registered[i])
+	if (plan->unregistered)
 		TRY(register_text(c, i));
 	if (c->format.opts.binary) {
 		c->column = col;
 		TRY(gw_charset_recv(
-		    c->line, c->format.charset, type, f->bytes, out));
+		    c->line, c->format.charset, plan->type, f->bytes, out));
 		TRY(ex_xml_check_received(c->line, &c->p->ex, *out));
 	} else {
-		/* An escape sequence may stand for any byte. */
-		TRY(ex_charset_decode(
-		    c->line, ex_charset_find(STR("UTF8")), text, &text));
+		/* copy_data has checked the rest of the input. */
+		if (f->escaped)
+			TRY(ex_charset_decode(c->line,
+			    ex_charset_find(STR("UTF8")), text, &text));
 		c->column = col;
 		c->text = text;
-		TRY(text_value(c, type, out));
+		TRY(text_value(c, plan, out));
 	}
 	if (c->types && c->types[col - c->table->columns])
 		return ex_in(c->line, &c->p->ex,
 		    c->types[col - c->table->columns], -1, out->u.s, out);
-	if (c->table->open || col->typmod < 0 || !t->apply_typmod)
+	if (!plan->fitter)
 		return NULL;
-	return t->apply_typmod(c->line, *out, col->typmod, false, out);
+	return plan->fitter->apply_typmod(
+	    c->line, *out, col->typmod, false, out);
 }
 
 /* ON_ERROR ignore: sets *skips if the column's type or domain rejects the
@@ -284,7 +296,7 @@ try_field(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 static struct err *
 insert_line(struct copy_from *c, const struct wire_copy_field *f, uint32_t n)
 {
-	struct val *vals = NEW_N(c->line, struct val, c->n + 1);
+	struct val *vals = c->vals;
 	bool skips = false;
 	struct err *e;
 
@@ -326,6 +338,7 @@ drain_lines(struct copy_from *c)
 
 		arena_reset(c->line);
 		e = wire_copy_in_next(c->in, c->line, &f, &n, &have);
+		c->raw = wire_copy_in_raw(c->in);
 		about_line(c);
 		if (e)
 			return at_line(c, err_copy(c->p->arena, e));
@@ -381,6 +394,20 @@ copy_data(struct copy_from *c, struct gw_copy_input in)
 		   : NULL;
 }
 
+static struct field_plan
+plan_field(const struct cl_table *t, const struct cl_column *col)
+{
+	uint32_t type = col->type == EX_UNKNOWN ? EX_TEXT : col->type;
+	const struct ex_type *def = ex_type(type);
+	bool fits = !t->open && col->typmod >= 0 && def && def->apply_typmod;
+
+	return (struct field_plan){.type = type,
+	    .input_typmod = ex_input_typmod(type, col->typmod),
+	    .fitter = fits ? def : NULL,
+	    .is_sample_time = sql_series_is_time(t, col),
+	    .unregistered = col->type == EX_UNKNOWN};
+}
+
 static struct err *
 copy_columns(struct copy_from *c)
 {
@@ -388,11 +415,13 @@ copy_columns(struct copy_from *c)
 
 	TRY(stored_columns(
 	    c->p->arena, c->table, *c->copy, &c->ids, &c->n, &c->with_types));
-	c->registered = NEW_N(c->p->arena, bool, c->n + 1);
+	c->fields = NEW_N(c->p->arena, struct field_plan, c->n + 1);
+	c->vals = NEW_N(c->p->arena, struct val, c->n + 1);
 	names = NEW_N(c->p->arena, const char *, c->n + 1);
 	c->cols = NEW_N(c->p->arena, const struct cl_column *, c->n + 1);
 	for (uint32_t i = 0; i < c->n; i++) {
 		c->cols[i] = cl_table_column_id(c->table, c->ids[i]);
+		c->fields[i] = plan_field(c->table, c->cols[i]);
 		names[i] = arena_cstr(c->p->arena, c->cols[i]->name);
 	}
 	c->format.charset = gw_session_charset(c->s);
@@ -498,11 +527,15 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 
 /* ---- to the client ---- */
 
+/* Most lines fit, and so need no buffer to grow. */
+#define LINE_ROOM 256u
+
 struct copy_to {
 	struct gw_session *s;
 	struct gw_portal *p;
 	struct gw_copy_format format;
 	struct arena *row;
+	struct wire_copy_field *fields; /* of the row */
 	uint64_t count;
 	struct cl_copy_progress *progress;
 };
@@ -524,6 +557,7 @@ encode_line(void *arg)
 	size_t at;
 
 	buf_init(&b, c->row);
+	buf_reserve(&b, LINE_ROOM);
 	if (!c->count)
 		wire_copy_out_begin(&b, o);
 	if (l->fields)
@@ -562,8 +596,8 @@ static struct err *
 put_start(struct copy_to *c)
 {
 	const struct gw_plan *plan = c->p->inner->plan;
-	struct wire_copy_field *f =
-	    NEW_N(c->row, struct wire_copy_field, plan->n_columns + 1);
+	struct wire_copy_field *f = c->fields =
+	    NEW_N(c->p->arena, struct wire_copy_field, plan->n_columns + 1);
 	const bool *force_quote = c->format.opts.force_quote;
 
 	c->p->spent = true;
@@ -585,23 +619,26 @@ put_row(struct copy_to *c, const struct val *vals)
 {
 	struct gw_portal *in = c->p->inner;
 	uint32_t n = in->plan->n_columns;
-	struct wire_copy_field *f =
-	    NEW_N(c->row, struct wire_copy_field, n + 1);
+	struct wire_copy_field *f = c->fields;
+	struct buf b;
+	size_t at = 0;
 
+	buf_init(&b, c->row);
+	buf_reserve(&b, LINE_ROOM);
 	for (uint32_t i = 0; i < n; i++) {
-		struct buf b;
+		size_t start = b.len;
 
 		f[i].null = vals[i].null;
-		if (vals[i].null)
-			continue;
-		buf_init(&b, c->row);
-		if (c->format.opts.binary)
+		if (!vals[i].null && c->format.opts.binary)
 			TRY(gw_charset_put(&b, c->row, c->format.charset,
 			    &in->ex, vals[i], true));
-		else
+		else if (!vals[i].null)
 			TRY(ex_output(&b, c->row, &in->ex, vals[i], false));
-		f[i].bytes = buf_view(&b);
+		f[i].bytes.len = b.len - start;
 	}
+	/* The buffer may have moved while it grew. */
+	for (uint32_t i = 0; i < n; at += f[i++].bytes.len)
+		f[i].bytes.p = (const char *)b.p + at;
 	return put_line(c, f, n);
 }
 

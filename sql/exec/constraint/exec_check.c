@@ -1,6 +1,7 @@
 #include "sql/exec/constraint/exec_check.h"
 
 #include "base/guard.h"
+#include "base/not_zeroed.h"
 #include "expr/domain.h"
 #include "expr/index.h"
 #include "expr/scalar/lsn.h"
@@ -91,7 +92,7 @@ storing_ctx(struct ex_ctx ctx, struct storing *room)
 static struct err *
 generate(struct ex_ctx ctx, const struct expr *e, struct val *out)
 {
-	struct storing room;
+	struct storing room NOT_ZEROED;
 
 	ctx = storing_ctx(ctx, &room);
 	return ex_eval(&ctx, e, out);
@@ -130,6 +131,24 @@ sql_generation_of(struct sql_exec *x, const struct cl_table *t,
 	return NULL;
 }
 
+static struct err *
+compute_column(struct sql_exec *x, const struct cl_table *t,
+    const bool *assigned, struct arena *a, struct val *vals, uint32_t column)
+{
+	struct expr *value;
+	struct val v;
+	struct err *e;
+
+	TRY(sql_generation_of(x, t, assigned, column, &value));
+	if (!value)
+		return NULL;
+	e = generate(sql_ctx(x, a, vals, t->n_columns), value, &v);
+	if (e)
+		return err_copy(x->arena, e);
+	vals[column] = v;
+	return NULL;
+}
+
 struct err *
 sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
     const bool *assigned, struct arena *a, struct val *vals)
@@ -139,24 +158,11 @@ sql_compute_generated(struct sql_exec *x, const struct cl_table *t,
 		if (t->columns[i].type == EX_PG_LSN)
 			vals[i] = ex_plain_lsn(vals[i]);
 	for (uint32_t i = 0; i < t->n_columns; i++) {
-		struct expr *value;
-		struct ex_ctx ctx;
-		struct val v;
-		struct err *e;
-
 		/* It gets its value when the row is written. */
 		if (sql_column_is_computed(t, &t->columns[i]))
 			vals[i] = val_null(t->columns[i].type);
-		if (!t->columns[i].generated)
-			continue;
-		TRY(sql_generation_of(x, t, assigned, i, &value));
-		if (!value)
-			continue;
-		ctx = sql_ctx(x, a, vals, t->n_columns);
-		e = generate(ctx, value, &v);
-		if (e)
-			return err_copy(x->arena, e);
-		vals[i] = v;
+		if (t->columns[i].generated)
+			TRY(compute_column(x, t, assigned, a, vals, i));
 	}
 	return NULL;
 }
@@ -223,8 +229,8 @@ sql_check_conditions(struct sql_exec *x, const struct cl_table *t,
     const struct val *vals, const struct cl_check **violated)
 {
 	struct sql_table_checks *c;
-	struct storing room;
-	struct ex_ctx ctx;
+	struct storing room NOT_ZEROED;
+	struct ex_ctx ctx NOT_ZEROED;
 
 	*violated = NULL;
 	if (!t->n_checks)

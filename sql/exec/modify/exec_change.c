@@ -1,6 +1,7 @@
 /* What INSERT, UPDATE and DELETE share: whole rows, their checks and errors.
  */
 #include "base/map.h"
+#include "base/not_zeroed.h"
 #include "base/spill.h"
 #include "base/utf8.h"
 #include "expr/guarded.h"
@@ -343,7 +344,7 @@ struct err *
 sql_row_key(struct sql_exec *x, const struct cl_table *t,
     const struct val *vals, struct arena *a, struct str *out)
 {
-	struct val pk[CL_KEY_COLUMNS_MAX];
+	struct val pk[CL_KEY_COLUMNS_MAX] NOT_ZEROED;
 	struct err *e;
 	struct buf b;
 

@@ -8,6 +8,7 @@
 
 #include "base/arena_evict.h"
 #include "base/arena_room.h"
+#include "base/arena_setting.h"
 #include "base/arena_sized.h"
 #include "base/err.h"
 #include "base/guard_int.h"
@@ -38,6 +39,8 @@
 #define CULPRIT_MIN (16u << 20)
 /* The same bound once many small ones have used up the reserve. */
 #define CRITICAL_CULPRIT_MIN (1u << 20)
+/* A lack of disk space is blamed once it has cost this fraction of a limit. */
+#define NOTABLE_DIVISOR 8u
 /* A block that grows to this size becomes a mapping, which grows further
  * without a copy. */
 #define REMAP_MIN (16u << 20)
@@ -59,6 +62,8 @@ struct cleanup {
 
 struct arena {
 	uint32_t magic;
+	/* Why its latest chunk is in memory, although it was to spill. */
+	enum { DISK_SUFFICES, DISK_AT_LIMIT, DISK_REFUSES } disk;
 	const char *name;
 	struct arena *parent;
 	struct arena *child;   /* newest */
@@ -72,6 +77,7 @@ struct arena {
 	size_t chunk; /* size of the next chunk */
 	size_t bytes; /* with children */
 	size_t limit;
+	const char *setting; /* of the limit, or NULL */
 	const struct spill *spill;
 	size_t spilled; /* without children */
 };
@@ -296,13 +302,61 @@ exceeded(const struct arena *a, size_t more)
 	return a;
 }
 
+/* Visits `top` and the arenas below it, without recursion. */
+static const struct arena *
+next_below(const struct arena *top, const struct arena *a)
+{
+	if (a->child)
+		return a->child;
+	while (a != top && !a->sibling)
+		a = a->parent;
+	return a == top ? NULL : a->sibling;
+}
+
+/* Returns an arena that got no disk space, if those have taken a notable share
+ * of the limit instead. */
+static const struct arena *
+without_disk(const struct arena *full)
+{
+	const struct arena *found = NULL;
+	size_t excess = 0, notable = full->limit / NOTABLE_DIVISOR;
+
+	for (const struct arena *a = full; a; a = next_below(full, a))
+		if (a->disk && a->spill && a->bytes > a->spill->memory) {
+			excess += a->bytes - a->spill->memory;
+			if (!found || a->bytes > found->bytes)
+				found = a;
+		}
+	return excess >= notable ? found : NULL;
+}
+
 static struct err *
 limit_error(struct arena *errors, const struct arena *full, size_t more)
 {
-	return err_detail(ERR(errors, ERRCODE_OUT_OF_MEMORY,
-			      "memory limit of %s exceeded", full->name),
-	    "%zu bytes are %s, and the limit is %zu bytes.", full->bytes + more,
-	    more ? "needed" : "in use", full->limit);
+	size_t bytes = full->bytes + more;
+	const struct arena *unspilled = without_disk(full);
+	struct err *e;
+
+	if (!unspilled) {
+		e = err_detail(ERR(errors, ERRCODE_OUT_OF_MEMORY,
+				   "memory limit of %s exceeded", full->name),
+		    "%zu bytes are %s, and the limit is %zu bytes.", bytes,
+		    more ? "needed" : "in use", full->limit);
+		return full->setting ? err_hint(e, "The limit is set by %s.",
+					   full->setting)
+				     : e;
+	}
+	e = unspilled->disk == DISK_AT_LIMIT
+		? ERR(errors, ERRCODE_OUT_OF_MEMORY,
+		      "temporary file size exceeds temp_file_limit")
+		: ERR(errors, ERRCODE_OUT_OF_MEMORY,
+		      "temp_directory \"%s\" is full or not writable",
+		      unspilled->spill->dir);
+	return err_detail(e,
+	    "The remaining data was kept in memory, until that reached %s%s "
+	    "(%zu bytes).",
+	    full->setting ? "" : "the memory limit of ",
+	    full->setting ? full->setting : full->name, full->limit);
 }
 
 static bool
@@ -500,6 +554,7 @@ empty(struct arena *a)
 		b = next;
 	}
 	a->spilled = 0;
+	a->disk = DISK_SUFFICES;
 	account(a, 0, freed);
 	if (held >= TRIM_MIN)
 		malloc_trim(0);
@@ -582,6 +637,13 @@ void
 arena_limit(struct arena *a, size_t max)
 {
 	a->limit = max;
+}
+
+void
+arena_limit_by(struct arena *a, size_t max, const char *setting)
+{
+	a->limit = max;
+	a->setting = setting;
 }
 
 static struct err *
@@ -710,9 +772,11 @@ cut_on_disk(struct arena *a, size_t n)
 
 	if (size < SPILL_CHUNK)
 		size = SPILL_CHUNK;
+	a->disk = DISK_AT_LIMIT;
 	if (a->spilled + size > a->spill->disk)
 		return NULL;
 	b = spill_map(a->spill->dir, size);
+	a->disk = b ? DISK_SUFFICES : DISK_REFUSES;
 	if (!b)
 		return NULL;
 	b->size = size;

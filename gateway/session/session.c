@@ -14,6 +14,7 @@
 #include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_schema.h"
 
+#include "base/arena_setting.h"
 #include "base/priority.h"
 #include "gateway/analyze/analyze.h"
 #include "gateway/kv/trace.h"
@@ -38,7 +39,7 @@ session_new(struct gw_worker *w, struct stream *stream)
 	s->stream = stream;
 	s->fiber = fiber_self();
 	s->arena = s->caches.arena = a;
-	arena_limit(a, w->conf->session_memory);
+	arena_limit_by(a, w->conf->session_memory, "session_memory_max");
 	s->txn_arena = arena_new(a, "transactions");
 	s->temp = gw_temp_new(w, s->txn_arena);
 	s->pending = gw_pending_new(w, s->txn_arena, &s->ops);

@@ -1,4 +1,5 @@
 /* Prepared statements: parsed once, bound again whenever the catalog moved. */
+#include "base/arena_setting.h"
 #include "expr/datetime/datetime.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/routine/as_owner.h"
@@ -69,7 +70,8 @@ gw_session_parse(struct gw_session *s, struct arena *a, struct str text,
 		return sql_parse(a,
 		    p.follows_17 ? sql_escapes_of_17(a, text) : text, stmts, n);
 	p.arena = arena_new(NULL, "long statement");
-	arena_limit(p.arena, s->w->conf->session_memory);
+	arena_limit_by(
+	    p.arena, s->w->conf->session_memory, "session_memory_max");
 	arena_spill(p.arena, &s->w->conf->spill);
 	fiber_compute(s->world, parse_run, &p);
 	arena_adopt(a, p.arena);

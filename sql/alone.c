@@ -4,6 +4,7 @@
 #include "sql/bind/domain_input.h"
 #include "sql/bind/privilege.h"
 #include "sql/exec/constraint/exec_check.h"
+#include "sql/exec/modify/load.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/prediction.h"
 #include "sql/routine/call.h"
@@ -97,8 +98,6 @@ struct sql_inserter {
 	struct expr **given_defaults; /* by value; NULL: none */
 	struct arena *scratch;
 	struct val *row;
-	const uint32_t *ids; /* of the columns of the values */
-	const struct sql_expr *where_tree;
 	struct expr *where; /* may be NULL */
 	bool begun;
 	bool instead; /* the table stands for a view with INSTEAD OF triggers */
@@ -136,7 +135,6 @@ sql_insert_begin(struct arena *a, const struct sql_env *env,
 	if (src && src->ops->reach && !in->instead)
 		TRY(src->ops->reach(src, a, &(struct sql_bounds){.table = t}));
 	in->arena = a;
-	in->ids = ids;
 	in->n = n;
 	in->at = NEW_N(a, uint32_t, n + 1);
 	in->change.table = t;
@@ -179,7 +177,6 @@ sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 	struct sql_ectx c = {
 	    .b = &b, .scope = &scope, .clause = "COPY FROM WHERE conditions"};
 
-	in->where_tree = where;
 	TRY(sql_query_of_table(&b, in->change.table, NULL, &scope.query));
 	TRY(sql_bind_expr(&c, where, &in->where));
 	if (b.n_subs)
@@ -203,6 +200,7 @@ sql_insert_where(struct sql_inserter *in, const struct sql_expr *where)
 	sql_bind_need(&b, CL_TABLE, in->change.table->id, CL_INSERT);
 	in->plan.effects |=
 	    b.effects | sql_routine_effects(in->arena, b.env, b.needs);
+	in->plan.calls_routines = sql_expr_calls_routines(in->where);
 	if (in->plan.effects & SQL_TOUCHES_TARGET)
 		in->exec->src->stepwise = true;
 	in->where = sql_fold(in->exec, in->where);
@@ -301,34 +299,18 @@ sql_insert_is_plain(const struct sql_inserter *in)
 	       !(in->plan.effects & SQL_TOUCHES_TARGET);
 }
 
-bool
-sql_copy_calls_routines(const struct sql_inserter *in)
-{
-	struct sql_env env = *in->exec->env;
-
-	env.no_predictions = true;
-	return sql_routine_effects(in->arena, &env, in->exec->needs) ||
-	       (in->where && sql_expr_calls_routines(in->where));
-}
-
-struct err *
-sql_insert_flush(struct sql_inserter *in)
-{
-	return sql_batch_write(&in->batch);
-}
-
 static struct sql_inserter *
 inserter_of(const struct sql_exec *x)
 {
 	return CONTAINER((uintptr_t)x->plan, struct sql_inserter, plan);
 }
 
-/* A direct load, which sets no_ties, writes to a table that no routine sees. */
+/* A direct load writes to a table that no routine sees. */
 bool
 sql_copy_can_go_stepwise(const struct sql_exec *x)
 {
 	return x->plan->change && !x->plan->change->query &&
-	       !inserter_of(x)->batch.writing && !x->no_ties;
+	       !inserter_of(x)->batch.writing && !sql_load_is_direct(x);
 }
 
 struct err *
@@ -338,21 +320,6 @@ sql_copy_go_stepwise(const struct sql_exec *x)
 
 	in->plan.effects |= SQL_ANY_EFFECT;
 	return sql_batch_go_stepwise(&in->batch);
-}
-
-struct err *
-sql_insert_redirect(struct sql_inserter **in, const struct sql_env *env,
-    const struct cl_table *t, struct sql_source *src)
-{
-	struct sql_inserter *old = *in;
-
-	ASSERT(!old->batch.n && !old->batch.n_waiting);
-	sql_exec_close(old->exec);
-	TRY(sql_insert_begin(old->arena, env, t, old->ids, old->n, src, in));
-	(*in)->exec->no_ties = true;
-	(*in)->excluded = old->excluded;
-	(*in)->batch.done = old->batch.done;
-	return old->where_tree ? sql_insert_where(*in, old->where_tree) : NULL;
 }
 
 struct err *

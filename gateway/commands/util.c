@@ -8,6 +8,7 @@
 #include "gateway/commands/restore/restore.h"
 #include "gateway/commands/routine/routine.h"
 #include "gateway/commands/target.h"
+#include "gateway/commands/utility/direct_load.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/commands/view/matview.h"
 #include "gateway/commands/view/rule.h"
@@ -196,6 +197,10 @@ gw_utility(struct gw_session *s, struct gw_portal *p)
 {
 	enum sql_stmt_kind kind = p->st->stmt->kind;
 
+	/* The executor runs it, and it may become a schema change on its way.
+	 */
+	if (kind == SQL_STMT_INSERT)
+		return gw_direct_load_insert(s, p);
 	if (kind == SQL_STMT_UNSUPPORTED)
 		return err_copy(p->arena, p->st->stmt->u.unsupported.error);
 	ASSERT(kind < sizeof handlers / sizeof *handlers && handlers[kind]);

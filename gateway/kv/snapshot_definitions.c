@@ -222,7 +222,7 @@ gw_snapshot_load_definitions(struct gw_stmt *s, struct arena *a)
 	struct loading l;
 	struct err *e;
 
-	ASSERT(s->snapshot->lasting && s->snapshot->kept.stamp);
+	ASSERT(!s->snapshot->lazy && s->snapshot->kept.stamp);
 	if (s->snapshot->definitions)
 		return NULL;
 	gw_stmt_progress(s);

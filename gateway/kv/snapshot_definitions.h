@@ -1,4 +1,4 @@
-/* The catalog as of a lasting snapshot (doc/internals/snapshots.md). */
+/* The catalog as of a snapshot (doc/internals/snapshots.md). */
 #ifndef GATEWAY_KV_SNAPSHOT_DEFINITIONS_H
 #define GATEWAY_KV_SNAPSHOT_DEFINITIONS_H
 

@@ -2,6 +2,7 @@
 
 #include "base/map.h"
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
@@ -219,27 +220,35 @@ may_find_empty(const struct gw_stmt *s, const struct cl_table *t)
 		   !mutate("read_table_found_empty"));
 }
 
-/* Whether the table was created after the snapshot, and so were all its rows.
- * The copy of a rewrite gets rows before its transaction commits. */
+/* Whether the table was created after the snapshot. */
 static struct err *
 is_newer(
     struct gw_stmt *s, struct arena *a, const struct cl_table *t, bool *newer)
 {
 	const struct gw_snapshot *snap = s->snapshot;
-	struct str row = STR_NONE;
-	struct buf key;
+	const struct cl_object *known =
+	    snap->catalog ? cl_relation_by_oid(snap->catalog, cl_table_oid(t))
+			  : NULL;
 
 	*newer = false;
-	if (snap->past || !snap->catalog ||
-	    cl_table_by_oid(snap->catalog, cl_table_oid(t)))
+	if (snap->travels || (known && known->stamp <= snap->kept.stamp))
 		return NULL;
-	buf_init(&key, a);
-	cl_object_key(&key, CL_TABLE, t->id);
-	TRY(read_then(s, a, t, buf_view(&key), &row));
 	TRY(gw_snapshot_load_definitions(s, a));
-	*newer =
-	    !row.len && !cl_table_by_oid(snap->definitions, cl_table_oid(t));
+	*newer = !cl_table_by_oid(snap->definitions, cl_table_oid(t));
 	return NULL;
+}
+
+/* As object_then, for a table that may have had rows before its commit. It has
+ * no name until it is published, which follows the commit. */
+static struct err *
+committed_then(struct gw_stmt *s, struct arena *a, const struct cl_table *t,
+    const struct cl_object **out)
+{
+	TRY(object_then(s, a, t, out));
+	if (!(*out)->unnamed || s->snapshot->travels)
+		return NULL;
+	TRY(gw_snapshot_load_definitions(s, a));
+	return object_then(s, a, t, out);
 }
 
 /* For a table that had another id at the time of the snapshot, or none. It
@@ -281,7 +290,7 @@ check_changed(struct gw_stmt *s, struct arena *a, const struct sql_read *what,
 			return gw_snapshot_before_repair(a, t);
 	}
 	if (!first_id || snap->travels) {
-		TRY(object_then(s, a, t, &then));
+		TRY(committed_then(s, a, t, &then));
 		if (first_id && (then->deleted || then->unnamed))
 			return too_old(a, t, "The table was created");
 		if (then->deleted || then->unnamed)
@@ -317,6 +326,45 @@ gw_snapshot_check_table(
 	return NULL;
 }
 
+/* Whether a statement may be planned with a table that was committed after the
+ * snapshot. The statements of a stable routine share their caller's. */
+static bool
+may_precede(const struct gw_snapshot *snap)
+{
+	return snap && snap->kept.stamp && !snap->travels &&
+	       (snap->lasting || (snap->refs > 1 && !snap->lazy));
+}
+
+struct err *
+gw_snapshot_hides(struct gw_stmt *s, struct arena *a,
+    const struct sql_read *what, bool *hidden)
+{
+	const struct cl_index *index = what->table->index;
+	const struct gw_snapshot *snap = s->snapshot;
+	const struct cl_object *o, *then;
+	bool own;
+
+	*hidden = false;
+	if (!what->in_snapshot || !may_precede(snap))
+		return NULL;
+	o = cl_find(
+	    s->catalog, CL_TABLE, index ? index->table : what->table->id);
+	/* An anchor's stamp may be below that of an earlier schema change. */
+	if (!o || o->stamp <= snap->kept.stamp ||
+	    (!snap->lasting && o->version <= snap->anchor.catalog) ||
+	    o->id == cl_table_oid(&o->u.table) ||
+	    own_change(s, o->id) == OWN_CREATED ||
+	    mutate("uncommitted_load_read"))
+		return NULL;
+	if (snap->lasting)
+		TRY(gw_snapshot_check_table(s, a, what, &own));
+	TRY(committed_then(s, a, &o->u.table, &then));
+	/* If the catalog had no row for the id, the nodes have none either. */
+	*hidden = then->unnamed || (then->deleted && snap->definitions);
+	CODE_PROBE("load_hidden_from_snapshot", *hidden);
+	return NULL;
+}
+
 struct err *
 gw_snapshot_of_table(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, cl_stamp *stamp, bool *lost)
@@ -324,7 +372,12 @@ gw_snapshot_of_table(struct gw_stmt *s, struct arena *a,
 	const struct sql_read what = {.table = t, .in_snapshot = true};
 	struct gw_as_of as_of;
 	struct err *e = gw_snapshot_read(s, a, &what, NULL, &as_of);
+	bool hidden = false;
 
+	if (!e)
+		e = gw_snapshot_hides(s, a, &what, &hidden);
+	if (hidden)
+		as_of.snapshot = CL_SNAPSHOT_NEW + 1; /* below all rows */
 	*lost = e && err_is(e, ERRCODE_SNAPSHOT_TOO_OLD);
 	*stamp = *lost ? s->snapshot->kept.stamp : as_of.snapshot;
 	return *lost ? NULL : e;

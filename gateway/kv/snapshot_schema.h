@@ -17,9 +17,14 @@ bool gw_snapshot_has_index(void *stmt, const struct cl_index *index);
  * made the table, whose newest rows are then read. May yield. */
 struct err *gw_snapshot_check_table(
     struct gw_stmt *s, struct arena *a, const struct sql_read *what, bool *own);
-/* The same for a write or a constraint check, which works on the newest rows.
- * *stamp is the one above which they count as changed, or 0 for the
- * transaction's own table. *lost takes the place of 72000. */
+/* Sets *hidden if the read must find no rows, because the snapshot precedes the
+ * commit that gave the table its id. A direct load or a rewrite stamps its rows
+ * before that commit, so the nodes cannot tell. Fails and yields as above. */
+struct err *gw_snapshot_hides(struct gw_stmt *s, struct arena *a,
+    const struct sql_read *what, bool *hidden);
+/* As gw_snapshot_check_table, for a write or a constraint check, which works on
+ * the newest rows. *stamp is the one above which they count as changed, or 0
+ * for the transaction's own table. *lost takes the place of 72000. */
 struct err *gw_snapshot_of_table(struct gw_stmt *s, struct arena *a,
     const struct cl_table *t, cl_stamp *stamp, bool *lost);
 /* The error for a snapshot in which the table had lost shards (72000). */

@@ -1090,7 +1090,15 @@ gw_source_get(struct sql_source *s, struct arena *a,
 	struct gw_get g = {src, a, what, keys, n, rows, found, .left = n};
 	bool waits =
 	    what->lock.wait == SQL_ROW_WAIT || what->lock.wait == SQL_ROW_THERE;
+	bool hidden;
 
+	TRY(gw_snapshot_hides(src->stmt, a, &what->read, &hidden));
+	for (size_t i = 0; hidden && i < n; i++) {
+		rows[i] = (struct sql_row){.key = keys[i]};
+		found[i] = false;
+	}
+	if (hidden)
+		return NULL;
 	if (waits || what->lock.wait == SQL_ROW_AWAIT)
 		g.busy = what->lock.busy;
 	if (what->conflicts) {

@@ -5,6 +5,7 @@
 #include "expr/table.h"
 #include "gateway/kv/parallel.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/trace.h"
 #include "gateway/lock/rowlocks.h"
@@ -162,10 +163,13 @@ choose_snapshot(const struct asking *k, struct gw_as_of *out)
 		const struct sql_read what = {
 		    .table = k->points[i].table, .in_snapshot = true};
 		struct gw_as_of as_of;
+		bool hidden;
 
 		if (i && what.table == k->points[i - 1].table)
 			continue;
-		if (gw_snapshot_read(k->stmt, k->arena, &what,
+		if (gw_snapshot_hides(k->stmt, k->arena, &what, &hidden) ||
+		    hidden ||
+		    gw_snapshot_read(k->stmt, k->arena, &what,
 			k->one_group ? &k->group : NULL, &as_of) ||
 		    (i && as_of.snapshot != out->snapshot))
 			return false;

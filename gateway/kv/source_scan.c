@@ -947,14 +947,18 @@ can_join_at_nodes(const struct sql_scan *sc)
 	struct sql_read inner = {.columns = join->columns,
 	    .n_columns = join->n_columns,
 	    .in_snapshot = true};
-	bool own;
+	bool own, hidden;
 
-	if (!join->table || !s->snapshot || !s->snapshot->lasting ||
-	    !sc->what->in_snapshot)
+	if (!join->table || !s->snapshot || !sc->what->in_snapshot)
 		return true;
 	inner.table = cl_catalog_table(s->catalog, join->table);
-	return sc->as_of.snapshot && inner.table &&
-	       !gw_snapshot_check_table(s, sc->arena, &inner, &own) && !own;
+	if (inner.table &&
+	    (gw_snapshot_hides(s, sc->arena, &inner, &hidden) || hidden))
+		return false;
+	return !s->snapshot->lasting ||
+	       (sc->as_of.snapshot && inner.table &&
+		   !gw_snapshot_check_table(s, sc->arena, &inner, &own) &&
+		   !own);
 }
 
 static struct err *
@@ -1008,8 +1012,18 @@ gw_scan_open_some(struct sql_source *s, struct arena *a,
     const struct sql_scan_req *what, uint32_t stride, struct sql_scan **out)
 {
 	struct err *e;
+	bool hidden;
 
 	*out = NULL;
+	TRY(gw_snapshot_hides(gw_source_of(s)->stmt, a, &what->read, &hidden));
+	/* The nodes are still asked, since they may take part in an exchange.
+	 */
+	if (hidden) {
+		struct sql_scan_req *none = arena_dup(a, what, sizeof *what);
+
+		none->filter = ex_const(a, val_bool(false));
+		what = none;
+	}
 	e = scan_new(gw_source_of(s), a, NULL, what, stride, out);
 	if (e) {
 		gw_scan_close(*out);

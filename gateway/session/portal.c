@@ -580,6 +580,20 @@ needs_block(const struct gw_portal *p, const struct sql_prepared *pr)
 	       (has_term || gw_audit_mark(s).delayed || pr->plan->products);
 }
 
+/* A direct load gives its table a new id, so no outer statement may be running.
+ */
+static struct err *
+open_cursor(
+    struct gw_session *s, struct gw_portal *p, const struct sql_prepared *pr)
+{
+	TRY(sql_open(p->arena, &p->env, pr, p->params, p->n_params, p->source,
+	    &p->run->cursor));
+	return p->st->stmt->kind == SQL_STMT_INSERT &&
+		       !s->nesting.portal->run->depth
+		   ? s->w->commands->run(s, p)
+		   : NULL;
+}
+
 static struct err *
 open_once(struct gw_session *s, struct gw_portal *p)
 {
@@ -645,8 +659,7 @@ open_once(struct gw_session *s, struct gw_portal *p)
 		    (struct sql_reading){.fraction = fetched_fraction(s, p)});
 	else if (takes_first_row(p))
 		pr = sql_for_reader(p->arena, pr, (struct sql_reading){0});
-	return sql_open(p->arena, &p->env, pr, p->params, p->n_params,
-	    p->source, &p->run->cursor);
+	return open_cursor(s, p, pr);
 }
 
 /* A cursor is opened outside the loop that restarts statements. But a wait for

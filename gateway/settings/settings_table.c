@@ -725,8 +725,10 @@ const struct setting gw_setting_table[] = {
 	"Sets how long a schema change waits for open transactions that use "
 	"its table, which may then fail; -1 waits until they end."},
     KB("skaidb.direct_load_size", "-1", -1, 0x1p40,
-	"Sets the amount of buffered rows after which COPY may lock its table "
-	"against writers and load it directly; -1: only when the gateway has "
+	"Sets the amount of buffered rows after which COPY or INSERT ... "
+	"SELECT "
+	"may lock its table against writers and load it directly; -1: only "
+	"when the gateway has "
 	"no room for more; 0: never."),
     BOOL("skaidb.drop_unreachable", "off",
 	"Allows dropping a table whose replicas cannot be reached."),

@@ -3,6 +3,7 @@
 #include "cluster/row.h"
 #include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/snapshot.h"
+#include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/source_points.h"
 #include "gateway/lock/registration.h"
@@ -112,8 +113,10 @@ gw_ahead_get(struct sql_source *s, struct arena *a,
 {
 	struct gw_source *src = gw_source_of(s);
 	const struct gw_rowlocks *l = src->stmt->locks;
+	bool hidden;
 
-	if (!gw_ahead_knows(src->stmt, what, keys, n))
+	TRY(gw_snapshot_hides(src->stmt, a, &what->read, &hidden));
+	if (hidden || !gw_ahead_knows(src->stmt, what, keys, n))
 		return gw_source_get(s, a, what, keys, n, rows, found);
 	/* The table may have been replaced since the snapshot. */
 	if (is_compared(src->stmt, what))

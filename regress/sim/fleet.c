@@ -500,6 +500,8 @@ boot_gateway(void *arg, struct world *w)
 	if (g->fleet->conf.retry_window_us)
 		c->statement_timeout_us =
 		    g->fleet->conf.retry_window_us * 2 / 5;
+	if (g->fleet->conf.insert_batch)
+		c->insert_batch = g->fleet->conf.insert_batch;
 	c->seeds = g->fleet->seeds;
 	c->page_bytes = g->fleet->conf.page_bytes;
 	c->peer.key = fleet_cluster_key();

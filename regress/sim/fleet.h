@@ -60,6 +60,7 @@ struct fleet_conf {
 	uint64_t resync_rate;        /* 0 = as usual */
 	uint64_t move_rate;          /* 0 = as usual */
 	uint64_t retry_window_us;    /* 0 = as usual */
+	size_t insert_batch;         /* 0 = as usual */
 };
 
 /* Of one node's disk; times are virtual. */

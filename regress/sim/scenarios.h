@@ -67,6 +67,7 @@ extern const struct scenario scenario_known, scenario_driven;
 extern const struct scenario scenario_parallel, scenario_riders,
     scenario_parallel_witness;
 extern const struct scenario scenario_concurrently, scenario_reindex;
+extern const struct scenario scenario_direct_load;
 extern const struct scenario scenario_reindex_writers, scenario_users;
 extern const struct scenario scenario_exclusion;
 extern const struct scenario scenario_statistics;

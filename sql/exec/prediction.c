@@ -5,6 +5,7 @@
 #include "sql/access/need.h"
 #include "sql/ast/ast_trigger.h"
 #include "sql/exec/exec_int.h"
+#include "sql/exec/modify/load.h"
 #include "sql/plan/session_use.h"
 #include "sql/routine/effects.h"
 
@@ -35,19 +36,13 @@ fires_after(const struct sql_trigger_data *trigger)
 	    trigger->trigger->type & (CL_TRIGGER_BEFORE | CL_TRIGGER_INSTEAD));
 }
 
-static bool
-is_direct_load(const struct sql_exec *x)
-{
-	return is_copy(x->plan) && x->no_ties;
-}
-
 bool
 sql_run_batches(
     const struct sql_exec *x, const struct sql_trigger_data *trigger)
 {
 	if (trigger)
 		return trigger->batched || fires_after(trigger);
-	return run_writes(x) && (!x->src->stepwise || is_direct_load(x));
+	return run_writes(x) && (!x->src->stepwise || sql_load_is_direct(x));
 }
 
 static bool
@@ -61,6 +56,15 @@ touches(const struct sql_exec *x, const struct sql_need *targets,
 		    sql_is_written(c, targets, cl_catalog_table(c, n->id)))
 			return true;
 	return step->effects & SQL_TOUCHES_TARGET;
+}
+
+static bool
+names(const struct sql_routine_step *step, const struct cl_table *t)
+{
+	for (const struct sql_need *n = step->relations; n; n = n->next)
+		if (n->kind == CL_TABLE && n->id == t->id)
+			return true;
+	return false;
 }
 
 static bool
@@ -122,7 +126,8 @@ sql_prediction_holds(const struct sql_exec *x,
 		return true;
 	/* No routine sees the rows of a direct load, even if it goes stepwise.
 	 */
-	if (is_direct_load(x) && touches(x, x->needs, step))
+	if (sql_load_is_direct(x) &&
+	    (touches(x, x->needs, step) || names(step, sql_load_of(x)->copy)))
 		return false;
 	if (trigger && fires_after(trigger))
 		return holds_after_actions(x, step);

@@ -30,8 +30,6 @@ bool sql_run_batches(
  * which yields. It then relies on no prediction. Both are in sql/alone.c. */
 bool sql_copy_can_go_stepwise(const struct sql_exec *x);
 struct err *sql_copy_go_stepwise(const struct sql_exec *x);
-/* Whether a COPY may call a routine for its rows; in sql/alone.c too. */
-bool sql_copy_calls_routines(const struct sql_inserter *in);
 /* Whether pr is a small INSERT that may run with predicted sequence values, and
  * again if they are wrong; in sql/exec/modify/draw_ahead.c. */
 bool sql_may_assume_draw(

@@ -671,6 +671,16 @@ place_copy(struct gw_change *ch, struct cl_table *t)
 	    STR_FMT(t->name));
 }
 
+/* Such a copy has only rows that are newer than the TRUNCATE, so it counts as
+ * truncated too. */
+static bool
+loads_truncated(const struct gw_stmt *s, const struct gw_rewrite *r)
+{
+	return r->loads && cl_table_was_truncated(r->bound) &&
+	       gw_pending_is_new(s, r->bound->id) &&
+	       gw_has_level(s, CL_FEATURE_DIRECT_QUERIES);
+}
+
 struct err *
 gw_rewrite_create(
     struct gw_change *ch, struct gw_rewrite *r, struct cl_object *old)
@@ -723,7 +733,8 @@ gw_rewrite_create(
 		? cl_table_generation(t)
 		: 0;
 	r->id = t->id = o.id = cl_ddl_ids_in(ch->ddl, old->id, GW_TABLE_IDS);
-	if (gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES))
+	if (gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES) &&
+	    !loads_truncated(ch->stmt, r))
 		t->generation = cl_table_generation(t);
 	t->oid = t->row_type = 0;
 	t->pkey_name = STR_NONE;

@@ -1,6 +1,9 @@
 /* CREATE TABLE AS and SELECT INTO: the query is bound first, so that it cannot
- * see the new table; then the table is created and filled by one write set. */
+ * see the new table; then the table is created, and filled by one write set or
+ * a direct load. */
+#include "cluster/oid.h"
 #include "gateway/commands/create.h"
+#include "gateway/commands/utility/direct_load.h"
 #include "gateway/kv/propose.h"
 #include "gateway/schema/pending.h"
 #include "gateway/schema/pending_read.h"
@@ -148,7 +151,8 @@ copy_rows(struct arena *a, struct sql_cursor *from, struct sql_inserter *to)
 /* The query keeps the snapshot that it was bound with; the inserts need one
  * that has the new table. */
 static struct err *
-open_inserter(struct gw_portal *p, uint32_t table, struct sql_inserter **out)
+open_inserter(struct gw_portal *p, const struct gw_table_query *q,
+    uint32_t table, struct sql_inserter **out, struct gw_direct_load **direct)
 {
 	struct cl_catalog *now =
 	    gw_catalog_retain(gw_txn_catalog(p->session), p->arena);
@@ -162,7 +166,9 @@ open_inserter(struct gw_portal *p, uint32_t table, struct sql_inserter **out)
 		return ERR(p->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the table was dropped while the statement ran");
 	TRY(sql_copy_columns(p->arena, t, &all_columns, &ids, &n));
-	return sql_insert_begin(p->arena, env, t, ids, n, p->source, out);
+	TRY(sql_insert_begin(p->arena, env, t, ids, n, p->source, out));
+	*direct = gw_direct_load_offer(p, env, *out, q->prepared);
+	return NULL;
 }
 
 /* A query with a data-modifying WITH would end the statement's writes by
@@ -215,10 +221,10 @@ run_qualified(struct gw_portal *p, const struct gw_table_query *q,
 
 /* A function that the query calls may drop the table, also by a cascade. */
 static struct err *
-check_not_dropped(struct gw_portal *p, uint32_t table)
+check_not_dropped(struct gw_portal *p, uint32_t oid)
 {
 	if (!gw_pending_active(&p->stmt) ||
-	    cl_catalog_table(gw_txn_catalog(p->session), table))
+	    cl_relation_by_oid(gw_txn_catalog(p->session), oid))
 		return NULL;
 	return ERR(p->arena, ERRCODE_OBJECT_IN_USE,
 	    "cannot drop a relation while a query in this session fills it");
@@ -229,21 +235,26 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
     uint64_t *rows)
 {
 	struct sql_inserter *inserter;
+	struct gw_direct_load *direct;
 	const struct cl_table *t;
-	struct err *e;
+	struct err *e, *dropped;
+	uint32_t oid;
 
 	TRY(gw_pending_before_read(&p->stmt, p->arena, q->prepared));
 	TRY(gw_txn_snapshot_check(p, q->prepared));
 	p->source = gw_txn_source(p->session, p, true);
-	TRY(open_inserter(p, table, &inserter));
+	TRY(open_inserter(p, q, table, &inserter, &direct));
 	sql_insert_in_domains(inserter);
 	t = cl_catalog_table(gw_txn_catalog(p->session), table);
+	oid = t ? cl_table_oid(t) : table;
 	e = t && t->query && p->env.postgres >= 17
 		? run_qualified(p, q, inserter)
 		: run_query(p, q, inserter);
-	TRY(check_not_dropped(p, table));
-	TRY(e);
-	TRY(sql_insert_end(inserter, rows));
+	dropped = check_not_dropped(p, oid);
+	if (!e && !dropped)
+		e = sql_insert_end(inserter, rows);
+	e = gw_direct_load_end(direct, dropped ? dropped : e);
+	TRY(dropped ? dropped : e);
 	if (cl_id_is_temp(table) || gw_pending_active(&p->stmt))
 		return NULL;
 	/* A ROLLBACK does not undo the table, so it must not undo its rows. */

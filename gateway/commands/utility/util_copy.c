@@ -10,8 +10,8 @@
 #include "expr/input_error.h"
 #include "expr/val_set.h"
 #include "expr/xml/xml.h"
-#include "gateway/commands/utility/copy_direct.h"
 #include "gateway/commands/utility/copy_options.h"
+#include "gateway/commands/utility/direct_load.h"
 #include "gateway/commands/utility/utility.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/audit.h"
@@ -108,7 +108,6 @@ struct copy_from {
 	uint32_t n;
 	struct wire_copy_in *in;
 	struct sql_inserter *ins;
-	struct gw_direct_copy *direct; /* may be NULL */
 	struct arena *line;
 	bool header_checked;
 	struct cl_copy_progress *progress;
@@ -461,7 +460,6 @@ insert_input(struct copy_from *c, uint64_t *rows)
 	struct gw_copy_input in = {0};
 
 	while (!in.last) {
-		TRY(gw_direct_copy_step(c->direct, &c->ins));
 		TRY(gw_session_copy_read(c->p, &in));
 		if (in.data.len || in.last)
 			TRY(copy_data(c, in));
@@ -480,6 +478,7 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 	    .s = s, .p = p, .copy = copy, .progress = progress};
 	struct gw_layout_scope scope = {p->env.catalog, .portal = p};
 	struct arena *a = p->arena;
+	struct gw_direct_load *direct;
 	uint64_t rows = 0;
 	struct err *e;
 
@@ -511,11 +510,11 @@ copy_from(struct gw_session *s, struct gw_portal *p,
 	wire_copy_in(
 	    gw_session_output(s), c.format.opts.binary, c.n + c.with_types);
 	gw_session_flush(s);
-	c.direct = gw_direct_copy_new(p, c.table, c.ins);
+	direct = gw_direct_load_offer(p, &p->env, c.ins, NULL);
 	gw_layout_enter(s, &scope);
 	e = insert_input(&c, &rows);
 	gw_layout_leave(s);
-	TRY(gw_direct_copy_end(c.direct, e));
+	TRY(gw_direct_load_end(direct, e));
 	if (progress->skipped && !c.format.silent)
 		gw_util_notice(p, ERRCODE_SUCCESSFUL_COMPLETION,
 		    "%llu %s skipped due to data type incompatibility",

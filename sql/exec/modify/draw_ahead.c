@@ -7,6 +7,7 @@
 #include "sql/constraint/exclusion.h"
 #include "sql/constraint/lock_order.h"
 #include "sql/exec/constraint/ties_int.h"
+#include "sql/exec/modify/load.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/prediction.h"
 #include "sql/rewrite/target.h"
@@ -204,7 +205,7 @@ sql_draw_ahead(struct sql_batch *b)
 	struct sql_edit *rows[ROWS_MAX];
 	struct sql_get_req lookup;
 
-	if (!suits_batch(b) || !find_draw(&t) ||
+	if (!suits_batch(b) || sql_load_is_direct(b->x) || !find_draw(&t) ||
 	    (upsert ? t.predicts
 		    : predicts_parent(b->x->env->catalog, b->table, t.column)))
 		return NULL;

@@ -7,6 +7,7 @@
 #include "sql/exec/batch/lookahead.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/fields.h"
+#include "sql/exec/modify/load.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/nested.h"
@@ -519,14 +520,6 @@ sql_batch_add(struct sql_batch *b, const struct val *vals)
 }
 
 struct err *
-sql_batch_write(struct sql_batch *b)
-{
-	if (b->late)
-		TRY(add_waiting(b, false));
-	return write_batch(b, false);
-}
-
-struct err *
 sql_batch_go_stepwise(struct sql_batch *b)
 {
 	ASSERT(!b->writing);
@@ -653,8 +646,12 @@ static struct err *
 insert_next(struct sql_node *n, struct val **row)
 {
 	struct insert *in = (struct insert *)(void *)n;
+	struct sql_load *load = sql_load_of(n->x);
+	struct err *e =
+	    sql_change_next(n, &in->steps, &in->batch.returning, row);
 
-	return sql_change_next(n, &in->steps, &in->batch.returning, row);
+	/* Without RETURNING, the first pull has done all. */
+	return load ? load->end(load, e) : e;
 }
 
 static bool

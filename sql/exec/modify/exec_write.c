@@ -15,8 +15,10 @@
 #include "sql/constraint/published.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/exec/modify/exec_computed.h"
+#include "sql/exec/modify/load.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/partition/route.h"
+#include "sql/routine/effects.h"
 #include "sql/trigger/fire.h"
 
 /* ---- rows as they are now ---- */
@@ -66,9 +68,12 @@ struct gathered {
 /* A table that the statement changes, and what goes with its rows. */
 struct sql_changed {
 	const struct cl_table *table;
+	bool opened; /* the next three are set */
 	struct sql_unique *unique;
 	struct sql_ties *ties;
 	struct sql_computed *computed;
+	struct sql_load *load;    /* may be NULL */
+	struct sql_exec *loading; /* the run that writes to the load's copy */
 	struct sql_changed *next;
 };
 
@@ -418,26 +423,34 @@ settle(struct writing *wr, struct sql_edit **es, uint32_t *n)
 	return NULL;
 }
 
-static struct err *
-changed_of(
-    struct sql_exec *x, const struct cl_table *t, struct sql_changed **out)
+static struct sql_changed *
+find_changed(struct sql_exec *x, const struct cl_table *t)
 {
 	struct sql_changed *c = x->changed;
 
 	while (c && c->table != t)
 		c = c->next;
-	*out = c;
-	if (c)
+	if (!c) {
+		c = NEW(x->arena, struct sql_changed);
+		*c = (struct sql_changed){.table = t, .next = x->changed};
+		x->changed = c;
+	}
+	return c;
+}
+
+static struct err *
+changed_of(
+    struct sql_exec *x, const struct cl_table *t, struct sql_changed **out)
+{
+	struct sql_changed *c = *out = find_changed(x, t);
+
+	if (c->opened)
 		return NULL;
-	c = NEW(x->arena, struct sql_changed);
-	c->table = t;
 	TRY(sql_unique_open(x->arena, x->env->catalog, t, &c->unique));
 	TRY(sql_computed_open(x->arena, x->env, t, &c->computed));
 	if (!x->no_ties)
 		TRY(sql_ties_open(x, t, &c->ties));
-	c->next = x->changed;
-	x->changed = c;
-	*out = c;
+	c->opened = true;
 	return NULL;
 }
 
@@ -738,14 +751,93 @@ sql_write_alone(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	return e;
 }
 
+/* ---- direct loads ---- */
+
+const struct cl_table *
+sql_load_offer(struct sql_source *src, struct sql_load *l)
+{
+	struct sql_exec *x = (struct sql_exec *)(uintptr_t)src->run;
+	const struct sql_change *ch = x ? x->plan->change : NULL;
+
+	if (!ch || x->plan->kind != SQL_STMT_INSERT || x->plan->products ||
+	    ch->conflict != SQL_DO_ERROR || ch->n_returning ||
+	    ch->table->partitioning.strategy || !sql_change_ends_writes(x) ||
+	    sql_also_reads(x, ch->table))
+		return NULL;
+	find_changed(x, ch->table)->load = l;
+	return ch->table;
+}
+
+struct sql_load *
+sql_load_of(const struct sql_exec *x)
+{
+	for (const struct sql_changed *c = x->changed; c; c = c->next)
+		if (c->load)
+			return c->load;
+	return NULL;
+}
+
+bool
+sql_load_is_direct(const struct sql_exec *x)
+{
+	return x->no_ties && x->plan->kind == SQL_STMT_INSERT;
+}
+
+static size_t
+stored_bytes(const struct cl_table *t, struct sql_edit *const *es, uint32_t n)
+{
+	size_t bytes = 0;
+
+	for (uint32_t i = 0; i < n; i++) {
+		const struct val *v = es[i]->next;
+
+		bytes += es[i]->key.len + t->n_columns * sizeof(uint64_t);
+		for (uint32_t k = 0; k < t->n_columns; k++)
+			if (!v[k].null && val_has_bytes(v[k].type))
+				bytes += v[k].u.s.len;
+	}
+	return bytes;
+}
+
+/* Asks the load whether it takes these rows and all later ones. */
+static struct err *
+step_load(struct sql_exec *x, struct sql_changed *c, struct sql_edit *const *es,
+    uint32_t n)
+{
+	struct sql_load *l = c->load;
+	struct sql_env cautious = *x->env;
+
+	if (x->plan->effects & SQL_TOUCHES_TARGET || x->src->stepwise)
+		return NULL;
+	cautious.no_predictions = true;
+	l->calls_routines = x->plan->calls_routines ||
+			    sql_routine_effects(x->arena, &cautious, x->needs);
+	TRY(l->step(l, n, stored_bytes(c->table, es, n)));
+	if (!l->source)
+		return NULL;
+	if (x->family)
+		sql_ties_forget(x);
+	TRY(sql_exec_new(
+	    x->arena, l->env, x->plan, x->params, l->source, &c->loading));
+	x->no_ties = c->loading->no_ties = x->src->wrote = true;
+	return NULL;
+}
+
 struct err *
 sql_write_batch(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit **es, uint32_t *n, bool last)
 {
 	const struct sql_ties *ties;
+	struct sql_changed *c;
 
 	if (t->partitioning.strategy)
 		return sql_route_write(x, t, a, es, n, last);
+	c = find_changed(x, t);
+	if (c->load && !c->loading && !last)
+		TRY(step_load(x, c, es, *n));
+	if (c->loading)
+		return sql_write_edits(
+		    c->loading, c->load->copy, a, es, n, last);
 	TRY(sql_ties_of(x, t, &ties));
 	return x->src->bit_by_bit && ties && !sql_ties_noted(x) &&
 		       sql_ties_let_alone(ties, es, *n)

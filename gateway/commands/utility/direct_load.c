@@ -1,13 +1,15 @@
-#include "gateway/commands/utility/copy_direct.h"
+#include "gateway/commands/utility/direct_load.h"
 
 #include "base/arena_room.h"
 #include "base/conf.h"
+#include "base/probe.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "cluster/transfer.h"
 #include "expr/table.h"
 #include "gateway/commands/table/rewrite.h"
+#include "gateway/kv/snapshot.h"
 #include "gateway/kv/source.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
@@ -21,10 +23,13 @@
 #include "gateway/txn/stream.h"
 #include "gateway/txn/temp.h"
 #include "gateway/worker/worker.h"
+#include "sql/access/need.h"
+#include "sql/bind/change.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/constraint/unique.h"
-#include "sql/exec/prediction.h"
+#include "sql/exec/modify/load.h"
+#include "sql/routine/effects.h"
 
 /* A load that nobody can tell from a buffered one starts after this fraction of
  * a slice, before a stream would. */
@@ -35,10 +40,17 @@
 #define WRITERS_US 1000000u
 #define WALK_ROWS  8192u
 
-struct gw_direct_copy {
+struct gw_direct_load {
+	struct sql_load base;
 	struct gw_portal *p;
+	const struct sql_env *planned;
 	const struct cl_table *table;
-	struct gw_overlay *buffer;
+	bool is_copy;
+	/* The statement has given the table its id, so that no cursor, deferred
+	 * check or outer statement knows that id. */
+	bool is_fresh;
+	bool judged;               /* the first batch has come */
+	struct gw_overlay *buffer; /* NULL: the load cannot become direct */
 	struct gw_overlay_mark start;
 	uint64_t start_seq; /* later changes are the statement's */
 	/* The table and its foreign key partners, as far as others see them. */
@@ -48,10 +60,9 @@ struct gw_direct_copy {
 	/* Of the buffer, for the next attempt. 0: only without room. */
 	size_t due_bytes;
 	size_t excess; /* gw_overlay_excess at the last step */
-	/* Once the direct load has begun. */
-	struct sql_env env;
-	const struct cl_table *to;
-	struct sql_source *source;
+	/* The load's own. The query's scans go on with the portal's. */
+	struct gw_stmt stmt;
+	struct sql_env env; /* once the direct load has begun */
 };
 
 /* ---- which loads ---- */
@@ -97,9 +108,9 @@ suits(const struct cl_catalog *c, const struct cl_table *t)
 /* Notes a table whose writers the rewrite would stop. Returns false if it has
  * partitions, which would be stopped too. */
 static bool
-add_shared(struct gw_direct_copy *c, uint32_t id)
+add_shared(struct gw_direct_load *c, uint32_t id)
 {
-	const struct cl_table *t = cl_catalog_table(c->p->env.catalog, id);
+	const struct cl_table *t = cl_catalog_table(c->planned->catalog, id);
 
 	if (!t || t->partitioning.strategy)
 		return false;
@@ -118,10 +129,10 @@ add_shared(struct gw_direct_copy *c, uint32_t id)
  * hold that suffices. The writers that have passed it may be waiting for the
  * table, so there would be no moment without them. */
 static bool
-add_partner(struct gw_direct_copy *c, uint32_t id, bool is_parent)
+add_partner(struct gw_direct_load *c, uint32_t id, bool is_parent)
 {
 	const struct gw_stmt *s = &c->p->stmt;
-	const struct cl_table *t = cl_catalog_table(c->p->env.catalog, id);
+	const struct cl_table *t = cl_catalog_table(c->planned->catalog, id);
 	struct cl_hold h;
 
 	if (!t || t->partitioning.strategy ||
@@ -136,9 +147,9 @@ add_partner(struct gw_direct_copy *c, uint32_t id, bool is_parent)
 /* A foreign key is checked for the whole table when the load ends, so it must
  * be due then, and hold for the old rows. */
 static bool
-add_tables(struct gw_direct_copy *c)
+add_tables(struct gw_direct_load *c)
 {
-	const struct sql_env *env = &c->p->env;
+	const struct sql_env *env = c->planned;
 	const struct cl_foreign *f;
 	uint32_t id = c->table->id;
 	bool replica =
@@ -156,68 +167,99 @@ add_tables(struct gw_direct_copy *c)
 	return true;
 }
 
-/* Whether the transaction has truncated the table, which has had all effects of
- * a direct load on other sessions. CREATE TABLE has not: older snapshots find
- * that table empty. With foreign keys, an error could name another row, and a
- * slot could get the children before their parents. */
 static bool
-goes_unnoticed(const struct gw_direct_copy *c)
+has_foreign_keys(const struct gw_direct_load *c)
 {
-	const struct cl_catalog *catalog = c->p->env.catalog;
-	const struct cl_table *t = c->table;
 	size_t of = 0, to = 0;
 
-	return !c->n_shared && t->id != cl_table_oid(t) &&
-	       cl_table_generation(t) != cl_table_oid(t) &&
-	       gw_pending_is_new(&c->p->stmt, cl_table_generation(t)) &&
-	       !cl_foreign_of(catalog, t->id, &of) &&
-	       !cl_foreign_to_rows(catalog, t->id, &to);
+	return cl_foreign_of(c->planned->catalog, c->table->id, &of) ||
+	       cl_foreign_to_rows(c->planned->catalog, c->table->id, &to);
 }
 
-struct gw_direct_copy *
-gw_direct_copy_new(struct gw_portal *p, const struct cl_table *t,
-    const struct sql_inserter *in)
+/* Whether the load has no effect on other sessions that its transaction has not
+ * had already. With foreign keys, an error could name another row, and a slot
+ * could get the children before their parents. */
+static bool
+goes_unnoticed(const struct gw_direct_load *c)
 {
+	const struct gw_stmt *s = &c->p->stmt;
+	const struct cl_table *t = c->table;
+
+	if (c->n_shared || has_foreign_keys(c) ||
+	    !gw_pending_is_new(s, cl_table_generation(t)))
+		return false;
+	if (cl_table_generation(t) != cl_table_oid(t))
+		return true; /* TRUNCATE or REFRESH */
+	/* Below this level, older snapshots would not find a new table empty.
+	 */
+	return gw_has_level(s, CL_FEATURE_DIRECT_QUERIES) && !t->n_parents &&
+	       !gw_txn_reads(c->p->session);
+}
+
+static struct gw_overlay *
+buffer_of(const struct gw_direct_load *c)
+{
+	struct gw_session *s = c->p->session;
+	const struct gw_stmt *stmt = &c->p->stmt;
+
+	if (c->is_copy)
+		return gw_has_level(stmt, CL_FEATURE_TASKS)
+			   ? gw_txn_load_buffer(s)
+			   : NULL;
+	/* COMMIT validates the reads only if it has rows to write. */
+	if (!gw_has_level(stmt, CL_FEATURE_DIRECT_QUERIES) || gw_txn_reads(s) ||
+	    stmt->ops->guesses)
+		return NULL;
+	if (!c->is_fresh)
+		return gw_txn_load_buffer(s);
+	return stmt->atomic_locks || gw_settings_derived(gw_session_settings(s))
+					 ->statement_bytes
+		   ? NULL
+		   : stmt->pending->block;
+}
+
+/* Decides whether and when the load may become direct. Most statements have
+ * only one batch, and never come here. */
+static void
+judge(struct gw_direct_load *c)
+{
+	struct gw_portal *p = c->p;
 	const struct gw_settings *settings = gw_session_settings(p->session);
 	const char *wanted =
 	    gw_setting_get(settings, "skaidb.direct_load_size");
-	struct gw_direct_copy *c = NEW(p->arena, struct gw_direct_copy);
 	size_t early = p->stmt.worker->conf->staged_bytes / EARLY_SLICE_DIVISOR;
+	struct gw_overlay *buffer = buffer_of(c);
 	int64_t size = 0;
 
+	c->judged = true;
 	if (*wanted != '-') {
 		(void)conf_parse_bytes(str_c(wanted), &size);
 		if (!size)
-			return NULL;
+			return;
 	}
-	*c = (struct gw_direct_copy){.p = p,
-	    .table = t,
-	    .buffer = gw_txn_load_buffer(p->session),
-	    .due_bytes = (size_t)size};
-	if (!c->buffer || !gw_has_level(&p->stmt, CL_FEATURE_TASKS) ||
-	    !sql_insert_is_plain(in) || !suits(p->env.catalog, t) ||
-	    !add_tables(c))
-		return NULL;
+	if (!buffer || !suits(c->planned->catalog, c->table) || !add_tables(c))
+		return;
 	/* The new table would have rows that the snapshot must not see. */
 	if ((c->n_shared || c->has_passing) &&
 	    gw_settings_derived(settings)->serializable)
-		return NULL;
+		return;
+	c->due_bytes = (size_t)size;
 	/* A direct load cannot follow a routine that gains effects, so with
 	 * routines it must be asked for, or be the only way to succeed. */
 	if (goes_unnoticed(c) &&
-	    (size ? early < c->due_bytes : !sql_copy_calls_routines(in)))
+	    (size ? early < c->due_bytes : !c->base.calls_routines))
 		c->due_bytes = early;
-	c->start = gw_overlay_mark(c->buffer);
-	c->start_seq = gw_overlay_next_seq(c->buffer) - 1;
-	return c;
+	c->buffer = buffer;
+	c->start = gw_overlay_mark(buffer);
+	c->start_seq = gw_overlay_next_seq(buffer) - 1;
 }
 
 /* ---- whether to start now ---- */
 
 /* Whether the buffer gets no more disk space, and has nearly filled the memory
- * instead. The COPY is then about to fail with 53200. */
+ * instead. The statement is then about to fail with 53200. */
 static bool
-runs_out_of_room(struct gw_direct_copy *c)
+runs_out_of_room(struct gw_direct_load *c)
 {
 	const struct gw_conf *conf = c->p->stmt.worker->conf;
 	size_t before = c->excess;
@@ -239,9 +281,9 @@ runs_out_of_room(struct gw_direct_copy *c)
 }
 
 static bool
-is_due(struct gw_direct_copy *c)
+is_due(struct gw_direct_load *c, size_t coming)
 {
-	size_t bytes = gw_overlay_bytes(c->buffer);
+	size_t bytes = gw_overlay_bytes(c->buffer) + coming;
 
 	if (!c->due_bytes || bytes < c->start.bytes + c->due_bytes)
 		return runs_out_of_room(c);
@@ -251,13 +293,14 @@ is_due(struct gw_direct_copy *c)
 
 /* The rewrite copies the old rows, which pays only if they are fewer. */
 static struct err *
-is_mostly_new(struct gw_direct_copy *c, struct arena *a, bool *out)
+is_mostly_new(
+    struct gw_direct_load *c, struct arena *a, uint32_t coming, bool *out)
 {
-	struct sql_source *src = gw_source_new(a, &c->p->stmt);
+	struct sql_source *src = gw_source_new(a, &c->stmt);
 	uint32_t id = c->table->id;
 	size_t own = gw_overlay_count(c->start.view, id, STR_NONE, STR_NONE);
-	size_t all =
-	    gw_overlay_count(gw_overlay_now(c->buffer), id, STR_NONE, STR_NONE);
+	size_t all = coming + gw_overlay_count(gw_overlay_now(c->buffer), id,
+				  STR_NONE, STR_NONE);
 	const struct sql_scan_req req = {.table = c->table, .limit = all};
 	uint64_t stored;
 
@@ -266,9 +309,9 @@ is_mostly_new(struct gw_direct_copy *c, struct arena *a, bool *out)
 	return NULL;
 }
 
-/* The COPY goes on reading records with the fields of its plan. */
+/* The statement goes on making records with the fields of its plan. */
 static bool
-keeps_layouts(const struct gw_direct_copy *c, const struct cl_table *t)
+keeps_layouts(const struct gw_direct_load *c, const struct cl_table *t)
 {
 	for (uint32_t i = 0; i < t->n_columns; i++) {
 		const struct cl_column *planned =
@@ -282,7 +325,7 @@ keeps_layouts(const struct gw_direct_copy *c, const struct cl_table *t)
 
 /* Whether no other transaction has changed the tables, or is doing so. */
 static bool
-is_undisturbed(const struct gw_direct_copy *c)
+is_undisturbed(const struct gw_direct_load *c)
 {
 	const struct gw_stmt *s = &c->p->stmt;
 	const struct cl_catalog *now = gw_view_now(s->view, s->worker);
@@ -302,12 +345,12 @@ is_undisturbed(const struct gw_direct_copy *c)
 }
 
 /* A schema change aborts the open writers of its tables, so this one needs a
- * moment without any, as CONCURRENTLY does. Without that moment the COPY goes
- * on as before, for which its statement must stay without row locks. */
+ * moment without any, as CONCURRENTLY does. Without that moment the statement
+ * goes on as before, for which it must stay without row locks. */
 static struct err *
-lock_shared(struct gw_direct_copy *c, struct arena *a, bool *locked)
+lock_shared(struct gw_direct_load *c, struct arena *a, bool *locked)
 {
-	struct gw_stmt own = c->p->stmt;
+	struct gw_stmt own = c->stmt;
 	uint32_t before = gw_rowlocks_savepoint(gw_rowlocks_of(&own));
 
 	own.lock_timeout_us = WRITERS_US;
@@ -322,14 +365,14 @@ lock_shared(struct gw_direct_copy *c, struct arena *a, bool *locked)
 }
 
 static struct err *
-may_start(struct gw_direct_copy *c, struct arena *a, bool *out)
+may_start(struct gw_direct_load *c, struct arena *a, uint32_t coming, bool *out)
 {
 	/* The rows of a direct load would reach no slot. */
 	*out = is_undisturbed(c) &&
 	       !cl_slots_cover(
 		   gw_view_now(c->p->stmt.view, c->p->stmt.worker), c->table);
 	if (*out)
-		TRY(is_mostly_new(c, a, out));
+		TRY(is_mostly_new(c, a, coming, out));
 	if (!*out)
 		return NULL;
 	/* Schema changes wait for prepared parts. */
@@ -341,10 +384,11 @@ may_start(struct gw_direct_copy *c, struct arena *a, bool *out)
 
 /* A walk over the changes that the statement has made so far. */
 struct walk {
-	struct gw_direct_copy *copy;
+	struct gw_direct_load *load;
 	const struct gw_row_change *changes[WALK_ROWS];
 	uint32_t n;
 	size_t at, bytes;
+	bool keeps_idle;
 };
 
 static bool
@@ -353,12 +397,13 @@ collect_ev(void *arg, const struct gw_row_change *change)
 	struct walk *w = arg;
 
 	w->at++;
-	if (change->seq > w->copy->start_seq && !change->idle) {
+	if (change->seq > w->load->start_seq &&
+	    (!change->idle || w->keeps_idle)) {
 		w->changes[w->n++] = change;
 		w->bytes += gw_change_bytes(change);
 	}
 	return w->n < WALK_ROWS &&
-	       w->bytes < w->copy->p->stmt.worker->conf->insert_batch;
+	       w->bytes < w->load->p->stmt.worker->conf->insert_batch;
 }
 
 /* Passes the statement's changes of one table to `take`, in batches. */
@@ -366,7 +411,7 @@ static struct err *
 walk_table(struct walk *w, struct gw_overlay_view v, uint32_t table,
     struct err *(*take)(const struct walk *w, struct arena *a))
 {
-	struct gw_portal *p = w->copy->p;
+	struct gw_portal *p = w->load->p;
 	struct arena *a = arena_new(p->arena, "buffered rows");
 	size_t end = gw_overlay_rank(v, table + 1, STR_NONE);
 
@@ -375,7 +420,7 @@ walk_table(struct walk *w, struct gw_overlay_view v, uint32_t table,
 		w->bytes = 0;
 		gw_overlay_walk(v, w->at, end, collect_ev, w);
 		TRY(take(w, a));
-		gw_overlay_paged_in(w->copy->buffer, w->bytes);
+		gw_overlay_paged_in(w->load->buffer, w->bytes);
 		TRY(gw_stmt_breathe(&p->stmt, a));
 		arena_reset(a);
 	}
@@ -388,25 +433,28 @@ put_back(const struct walk *w, struct arena *a)
 {
 	(void)a;
 	for (uint32_t i = 0; i < w->n; i++)
-		TRY(gw_overlay_put_as(w->copy->buffer, w->changes[i]));
+		TRY(gw_overlay_put_as(w->load->buffer, w->changes[i]));
 	return NULL;
 }
 
 /* Removes the loaded rows and their entries from the buffer; `v` keeps them.
- * Other changes stay, such as draws from the transaction's own sequences. */
+ * Other changes stay, such as draws from the transaction's own sequences. The
+ * preconditions on parents go, since the load validates its foreign keys. */
 static struct err *
 unbuffer(struct walk *w, struct gw_overlay_view v)
 {
-	const struct gw_direct_copy *c = w->copy;
+	const struct gw_direct_load *c = w->load;
 	const struct cl_table *t;
 
 	gw_overlay_cut(c->buffer, c->start);
+	w->keeps_idle = !has_foreign_keys(c);
 	for (size_t at = 0; at < gw_overlay_size(v);
 	     at = gw_overlay_rank(v, t->id + 1, STR_NONE)) {
 		t = gw_overlay_at(v, at)->table->t;
 		if ((t->index ? t->index->table : t->id) != c->table->id)
 			TRY(walk_table(w, v, t->id, put_back));
 	}
+	w->keeps_idle = false;
 	return NULL;
 }
 
@@ -414,8 +462,8 @@ unbuffer(struct walk *w, struct gw_overlay_view v)
 static struct err *
 load_rows(const struct walk *w, struct arena *a)
 {
-	const struct gw_direct_copy *c = w->copy;
-	const struct cl_table *t = c->to;
+	const struct gw_direct_load *c = w->load;
+	const struct cl_table *t = c->base.copy;
 	const struct sql_unique_row none = {.vals = NULL};
 	uint32_t *ids = NEW_N(a, uint32_t, t->n_columns);
 	struct sql_writes all = {.items = NULL};
@@ -440,139 +488,207 @@ load_rows(const struct walk *w, struct arena *a)
 		if (unique)
 			TRY(sql_unique_writes(unique, a, &none, &row, &all));
 	}
-	return c->source->ops->write(c->source, a, all.items, all.n);
+	return c->base.source->ops->write(c->base.source, a, all.items, all.n);
 }
 
-/* The load binds the table's expressions again. They must keep the routines
- * whose effects allowed a direct load. */
-static const struct cl_catalog *
-with_planned_routines(struct gw_portal *p, struct cl_catalog *now)
-{
-	const struct cl_object **replaced = NULL, *o;
-	uint32_t n = 0, cap = 0;
-
-	for (size_t at = 0; (o = cl_each(p->env.catalog, CL_ROUTINE, &at));) {
-		const struct cl_object *newest =
-		    cl_find(now, CL_ROUTINE, o->id);
-
-		if (!newest || newest == o ||
-		    gw_same_object(p->arena, newest, o))
-			continue;
-		replaced = arena_more(p->arena, replaced, n, &cap,
-		    sizeof(const struct cl_object *));
-		replaced[n++] = o;
-	}
-	if (!n)
-		return now;
-	now = cl_catalog_apply(now, cl_catalog_version(now), replaced, n);
-	cl_catalog_keep(now, p->arena);
-	return now;
-}
-
+/* The rewrite is no command of the client. If no other session sees the table,
+ * it leaves COMMIT no further readers to wait for either. */
 static struct err *
-replace_table(struct gw_direct_copy *c)
+rewrite_table(struct gw_direct_load *c, uint32_t *id)
 {
-	struct gw_portal *p = c->p;
-	struct sql_env *owners = arena_dup(p->arena, &p->env, sizeof p->env);
-	struct gw_rewrite *r = gw_rewrite_new(p->arena, owners, c->table);
-	struct cl_catalog *now;
+	struct gw_stmt *s = &c->stmt;
+	struct gw_pending *pending = s->pending;
+	const bool has_loaded = pending->has_loaded,
+		   may_harm_readers = pending->may_harm_readers;
+	struct gw_journal *journal = s->ops->journal;
+	struct sql_env *owners =
+	    arena_dup(c->p->arena, c->planned, sizeof *owners);
+	struct gw_rewrite *r = gw_rewrite_new(c->p->arena, owners, c->table);
 	struct err *e;
-	uint32_t id;
 
 	owners->role = c->table->owner;
 	gw_rewrite_for_load(r);
-	p->stmt.pending->begins_load = true;
-	e = gw_rewrite_run(&p->stmt, r, &id);
-	p->stmt.pending->begins_load = false;
-	TRY(e);
-	now = gw_catalog_retain(gw_temp_newest(&p->stmt), p->arena);
-	c->env = p->env;
-	p->stmt.catalog = c->env.catalog = with_planned_routines(p, now);
-	c->to = cl_catalog_table(c->env.catalog, id);
-	if (c->to && !keeps_layouts(c, c->to))
-		return ERR(p->arena, ERRCODE_SERIALIZATION_FAILURE,
-		    "a row type was changed while the statement ran");
-	return c->to ? NULL : gw_pending_lost(p->arena);
+	s->ops->journal = NULL;
+	pending->begins_load = true;
+	e = gw_rewrite_run(s, r, id);
+	pending->begins_load = false;
+	s->ops->journal = journal;
+	if (!c->n_shared && !c->has_passing &&
+	    gw_has_level(s, CL_FEATURE_DIRECT_QUERIES)) {
+		pending->has_loaded = has_loaded;
+		pending->may_harm_readers = may_harm_readers;
+	}
+	c->p->stmt.locks = s->locks;
+	return e;
 }
 
 static struct err *
-start(struct gw_direct_copy *c, struct sql_inserter **in)
+replace_table(struct gw_direct_load *c)
+{
+	struct arena *a = c->p->arena;
+	const struct cl_table *to;
+	uint32_t id;
+
+	TRY(rewrite_table(c, &id));
+	c->env = *c->planned;
+	c->stmt.catalog = c->env.catalog =
+	    gw_catalog_retain(gw_temp_newest(&c->stmt), a);
+	c->base.copy = to = cl_catalog_table(c->env.catalog, id);
+	if (to && !keeps_layouts(c, to))
+		return ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+		    "a row type was changed while the statement ran");
+	return to ? NULL : gw_pending_lost(a);
+}
+
+static struct err *
+start(struct gw_direct_load *c)
 {
 	struct gw_portal *p = c->p;
 	struct walk *w = NEW(p->arena, struct walk);
 	struct gw_overlay_view loaded = gw_overlay_now(c->buffer);
+	bool publishable = cl_is_publishable(c->planned->catalog, c->table);
 
-	w->copy = c;
-	if (cl_is_publishable(p->env.catalog, c->table)) {
+	CODE_PROBE("query_loaded_directly", !c->is_copy);
+	p->spent = true;
+	if (p->stmt.snapshot)
+		p->stmt.snapshot->renewable = false;
+	w->load = c;
+	if (publishable) {
 		gw_capture_miss(c->buffer, c->table->database);
 		gw_overlay_capture(c->buffer)->beyond_versions = true;
-		gw_pending_note_load(p->stmt.pending);
 	}
+	if (publishable || gw_pending_in_block(&c->stmt))
+		gw_pending_note_load(c->stmt.pending);
 	TRY(unbuffer(w, loaded));
 	TRY(replace_table(c));
-	c->source = gw_direct_source(p->arena, &p->stmt, &c->env);
+	c->base.env = &c->env;
+	c->base.source = gw_direct_source(p->arena, &c->stmt, &c->env);
 	TRY(walk_table(w, loaded, c->table->id, load_rows));
-	TRY(sql_insert_redirect(in, &c->env, c->to, c->source));
-	/* The session verifies predictions against the run of this source. */
-	p->source->run = c->source->run;
 	gw_overlay_tidy(c->buffer);
 	return NULL;
 }
 
-struct err *
-gw_direct_copy_step(struct gw_direct_copy *c, struct sql_inserter **in)
+static struct err *
+step(struct sql_load *l, uint32_t rows, size_t bytes)
 {
-	struct gw_stmt *s;
-	uint32_t role;
+	struct gw_direct_load *c = CONTAINER(l, struct gw_direct_load, base);
+	struct gw_portal *p = c->p;
 	bool starts;
-	struct err *e;
 
-	if (!c || c->source || !is_due(c) || !sql_insert_is_plain(*in))
+	if (!c->judged)
+		judge(c);
+	if (!c->buffer || !is_due(c, bytes))
 		return NULL;
-	s = &c->p->stmt;
-	role = s->as_role;
-	TRY(sql_insert_flush(*in));
-	s->as_role = 0; /* the role may write without being allowed to read */
-	e = may_start(c, c->p->arena, &starts);
-	s->as_role = role;
-	return e || !starts ? e : start(c, in);
+	/* This is the statement's last chance to restart. */
+	gw_stmt_progress(&p->stmt);
+	TRY(gw_snapshot_seal(&p->stmt, p->arena));
+	c->stmt = p->stmt;
+	c->stmt.catalog = c->planned->catalog;
+	c->stmt.snapshot = NULL;
+	c->stmt.needs = NULL;
+	c->stmt.event = NULL;
+	/* The role may write without being allowed to read. */
+	c->stmt.as_role = 0;
+	TRY(may_start(c, p->arena, rows, &starts));
+	return starts ? start(c) : NULL;
 }
 
 /* ---- the end ---- */
 
 /* The rewrite holds the parents' keys, so none can go before the commit. */
 static struct err *
-check_foreign_keys(struct gw_direct_copy *c)
+check_foreign_keys(struct gw_direct_load *c)
 {
 	struct arena *a = c->p->arena;
 	const struct cl_foreign *f;
 
 	for (size_t at = 0;
-	     (f = cl_foreign_of(c->env.catalog, c->to->id, &at));) {
+	     (f = cl_foreign_of(c->env.catalog, c->base.copy->id, &at));) {
 		struct sql_foreign *k;
 
 		TRY(sql_foreign_open(a, c->env.ex, c->env.catalog, f, &k));
 		sql_foreign_choose_equality(a, c->env.catalog, k);
-		TRY(sql_foreign_validate(a, &c->env, k,
-		    gw_stmt_source(&c->p->stmt, a, &c->env), NULL));
+		TRY(sql_foreign_validate(
+		    a, &c->env, k, gw_stmt_source(&c->stmt, a, &c->env), NULL));
 	}
 	return NULL;
 }
 
 struct err *
-gw_direct_copy_end(struct gw_direct_copy *c, struct err *e)
+gw_direct_load_end(struct gw_direct_load *c, struct err *e)
 {
-	uint32_t role;
+	struct sql_source *source = c ? c->base.source : NULL;
 
-	if (!c || !c->source)
+	if (!source)
 		return e;
-	c->p->source->run = NULL;
-	e = gw_direct_close(c->source, c->p->arena, e);
-	if (e)
-		return e;
-	role = c->p->stmt.as_role;
-	c->p->stmt.as_role = 0;
-	e = check_foreign_keys(c);
-	c->p->stmt.as_role = role;
+	c->base.source = NULL;
+	c->buffer = NULL;
+	e = gw_direct_close(source, c->p->arena, e);
+	if (!e)
+		e = check_foreign_keys(c);
+	gw_stmt_progress(&c->p->stmt);
 	return e;
+}
+
+static struct err *
+end_ev(struct sql_load *l, struct err *e)
+{
+	return gw_direct_load_end(CONTAINER(l, struct gw_direct_load, base), e);
+}
+
+/* ---- the statements ---- */
+
+static struct gw_direct_load *
+offer(struct gw_portal *p, const struct sql_env *env)
+{
+	struct gw_direct_load *c = NEW(p->arena, struct gw_direct_load);
+
+	c->base = (struct sql_load){.step = step, .end = end_ev};
+	c->p = p;
+	c->planned = env;
+	c->table = sql_load_offer(p->source, &c->base);
+	return c->table ? c : NULL;
+}
+
+/* Whether the query leaves the write buffer and the new table alone. */
+static bool
+only_reads(const struct gw_direct_load *c, const struct sql_prepared *query)
+{
+	struct sql_need target = {.next = (void *)(uintptr_t)query->needs,
+	    .kind = CL_TABLE,
+	    .id = c->table->id,
+	    .privileges = CL_INSERT};
+
+	return !query->writes && !query->locks &&
+	       !(query->calls_routines &&
+		   sql_routine_effects(c->p->arena, c->planned, &target) &
+		       SQL_TOUCHES_TARGET);
+}
+
+struct gw_direct_load *
+gw_direct_load_offer(struct gw_portal *p, const struct sql_env *env,
+    const struct sql_inserter *in, const struct sql_prepared *query)
+{
+	struct gw_direct_load *c =
+	    sql_insert_is_plain(in) ? offer(p, env) : NULL;
+
+	if (c) {
+		c->is_copy = !query;
+		c->is_fresh = query != NULL;
+		c->judged = query && !only_reads(c, query);
+	}
+	return c;
+}
+
+struct err *
+gw_direct_load_insert(struct gw_session *s, struct gw_portal *p)
+{
+	const struct sql_prepared *pr = p->plan->prepared;
+	const struct sql_change *ch = pr->plan->change;
+
+	(void)s;
+	if (ch && ch->query && ch->query->kind != SQL_SELECT_VALUES &&
+	    !pr->fires_triggers && !pr->locks)
+		(void)offer(p, &p->env);
+	return NULL;
 }

@@ -3,10 +3,11 @@
 
     SKAIDB_CALM_SECONDS=1800 SKAIDB_CALM_NODES=7 regress/cluster/run calm upkeep
 
-Each chore runs at least once. A transaction lasts up to a minute, or a quarter
-of the run. SKAIDB_CALM_DELAY is the limit in seconds for a statement, apart from
-its waits for other clients; raise it on a busy machine. The test goes on after a
-violation. It prints each one with its trace, and keeps the cluster's logs."""
+Loads and index builds run beside the chores, each of which runs at least once.
+A transaction lasts up to a minute, or a quarter of the run.
+SKAIDB_CALM_DELAY is the limit in seconds for a statement, apart from its waits
+for other clients; raise it on a busy machine. The test goes on after a violation.
+It prints each one with its trace, and keeps the cluster's logs."""
 import collections
 import contextlib
 import itertools
@@ -20,6 +21,7 @@ from unittest import mock
 import psycopg2.errors
 
 from calm_clients import Clients
+from calm_loader import Loader
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
 
@@ -150,6 +152,8 @@ def clients_do_not_notice_upkeep() -> None:
     with restless_cluster() as c:
         upkeep = Upkeep(c)
         with Clients(c, longest=min(60, SECONDS / 4), delay=DELAY) as clients:
+            loader = Loader(clients, PATIENCE)
+            loader.start()
             end = time.monotonic() + SECONDS
             while time.monotonic() < end:
                 next_round = time.monotonic() + ROUND_SECONDS
@@ -161,8 +165,10 @@ def clients_do_not_notice_upkeep() -> None:
                     c.revive()
                 with clients.during("balancing"):
                     time.sleep(max(0, next_round - time.monotonic()))
-            print("  ", dict(upkeep.done))
             clients.stop()
+            wait_for(lambda: not loader.is_alive(), 3 * PATIENCE, "the loader ends")
+            upkeep.done["loads"] = loader.rounds
+            print("  ", dict(upkeep.done))
             wait_for(upkeep.is_at_rest, PATIENCE, "every move has ended", pause=0.5)
         check(all(upkeep.done.values()), "some upkeep has not happened")
         c.quiet_logs("event=outdated")

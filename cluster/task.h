@@ -35,8 +35,9 @@ enum cl_task_kind {
 	CL_TASK_BACKUP = 4,
 	CL_TASK_RESTORE = 5,
 	CL_TASK_VALIDATION = 6,
-	CL_TASK_SCHEDULED =
-	    7 /* a run of pg_cron; it is not kept when it ends */
+	/* The next two are not kept when they end. */
+	CL_TASK_SCHEDULED = 7, /* a run of pg_cron */
+	CL_TASK_LOAD = 8       /* a query that fills a table or a view */
 };
 
 #endif

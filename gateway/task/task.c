@@ -57,6 +57,19 @@ gw_task_end(struct gw_task *t, const struct err *e)
 	list_del(&t->link);
 }
 
+struct gw_task *
+gw_task_current(struct gw_worker *w, enum cl_task_kind kind)
+{
+	LIST_FOREACH(at, tasks_of(w))
+	{
+		struct gw_task *t = LIST_ENTRY(at, struct gw_task, link);
+
+		if (t->fiber == fiber_self() && t->info.kind == kind)
+			return t;
+	}
+	return NULL;
+}
+
 struct str
 gw_task_clipped(struct arena *a, struct str text)
 {

@@ -30,6 +30,8 @@ struct gw_task *gw_task_begin(
     struct gw_stmt *s, struct arena *a, enum cl_task_kind kind);
 /* Records the task as ended (ended.h), with its error or NULL. */
 void gw_task_end(struct gw_task *t, const struct err *e);
+/* Returns the calling fiber's running task of that kind, or NULL. */
+struct gw_task *gw_task_current(struct gw_worker *w, enum cl_task_kind kind);
 /* Copies as many whole characters as a text of cl_task_info may have. */
 struct str gw_task_clipped(struct arena *a, struct str text);
 

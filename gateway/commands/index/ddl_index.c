@@ -8,6 +8,7 @@
 #include "expr/inverted/gist.h"
 #include "expr/inverted/inverted.h"
 #include "gateway/commands/index/index_create.h"
+#include "gateway/commands/index/progress.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/checks.h"
@@ -303,9 +304,9 @@ describe(struct gw_task *task, struct arena *a, const struct cl_catalog *c,
 }
 
 static struct err *
-await_outcome(struct gw_task *task, struct arena *a, uint32_t id)
+await_outcome(
+    struct gw_stmt *s, struct gw_task *task, struct arena *a, uint32_t id)
 {
-	struct gw_stmt *s = task->stmt;
 	struct gw_catalog *c = s->worker->catalog;
 
 	for (;;) {
@@ -345,20 +346,32 @@ await_outcome(struct gw_task *task, struct arena *a, uint32_t id)
 	}
 }
 
-struct err *
-gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
+/* The builds for the partitions of a table are the units of one task. */
+static struct err *
+wait_in_task(struct gw_stmt *s, struct arena *a, uint32_t id, struct str phase)
 {
-	struct gw_task *task;
+	struct gw_task *all, *task;
 	struct err *e;
 
 	if (cl_id_is_temp(id))
 		return gw_temp_index_build(s, a, id);
-	task = gw_task_begin(s, a, CL_TASK_INDEX);
+	all = gw_task_current(s->worker, CL_TASK_INDEX);
+	task = all ? all : gw_task_begin(s, a, CL_TASK_INDEX);
 	task->info.index = id;
-	task->info.phase = STR("building index");
-	e = await_outcome(task, a, id);
-	gw_task_end(task, e);
+	task->info.phase = phase;
+	e = await_outcome(s, task, a, id);
+	if (!all)
+		gw_task_end(task, e);
+	else if (all->info.units_done < all->info.units)
+		all->info.units_done++;
+	task->info.index = 0;
 	return e;
+}
+
+struct err *
+gw_index_wait(struct gw_stmt *s, struct arena *a, uint32_t id)
+{
+	return wait_in_task(s, a, id, GW_BUILDING);
 }
 
 /* ---- the statement ---- */
@@ -498,14 +511,16 @@ propose_create(struct gw_stmt *s, struct arena *a, struct gw_index_build *c)
 struct err *
 gw_index_build(struct gw_stmt *s, struct arena *a, struct gw_index_build *c)
 {
-	struct err *e;
+	struct err *e = NULL;
 
 	TRY(propose_create(s, a, c));
 	while (c->other) {
 		TRY(await_other(s, a, c->other));
 		TRY(propose_create(s, a, c));
 	}
-	e = c->id ? gw_index_wait(s, a, c->id) : NULL;
+	if (c->id)
+		e = wait_in_task(s, a, c->id,
+		    c->concurrently ? GW_BUILDING_CONCURRENTLY : GW_BUILDING);
 	c->interrupted = e != NULL;
 	return e ? gw_index_undo(s, a, c, e) : NULL;
 }

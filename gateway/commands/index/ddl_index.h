@@ -35,10 +35,12 @@ struct err *gw_ddl_index_options(
 /* One build of an index. The caller sets only `def`. */
 struct gw_index_build {
 	const struct gw_index_def *def;
-	uint32_t id;     /* of the index that was made; 0: none */
-	struct str name; /* of that index */
-	uint32_t other;  /* an index of that name that is not ready; 0: none */
-	bool unknown;    /* the change may not have been applied */
+	bool
+	    concurrently; /* the statement says so; only its progress differs */
+	uint32_t id;      /* of the index that was made; 0: none */
+	struct str name;  /* of that index */
+	uint32_t other;   /* an index of that name that is not ready; 0: none */
+	bool unknown;     /* the change may not have been applied */
 	/* Its own wait has failed; and the index turned out to be public. */
 	bool interrupted, finished;
 };
@@ -55,8 +57,8 @@ struct err *gw_index_undo(struct gw_stmt *s, struct arena *a,
  * maintain both, and then gives it the original's place. After a failure the
  * copy is gone, or the error says that it is not. The index must be
  * public and not temporary, and the statement outside a block. */
-struct err *gw_ddl_replace_index(
-    struct gw_stmt *s, struct arena *a, const struct cl_index *x);
+struct err *gw_ddl_replace_index(struct gw_stmt *s, struct arena *a,
+    const struct cl_index *x, bool concurrently);
 /* Waits, as for a lock, until another statement has ended the build of an
  * index. */
 struct err *gw_index_await_build(

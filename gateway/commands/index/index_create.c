@@ -319,11 +319,19 @@ struct err *
 gw_index_create(struct gw_portal *p, const struct cl_table *t,
     const struct gw_index_def *def, bool *created)
 {
+	const struct sql_stmt *stmt = p->st->stmt;
+	struct gw_index_build build = {.def = def,
+	    .concurrently = stmt->kind == SQL_STMT_CREATE_INDEX &&
+			    stmt->u.create_index->concurrently};
+	struct err *e;
+
 	if (sql_index_is_computed(def->index) && !t->partitioning.strategy)
 		return create_by_rewrite(p, t, def, created);
 	*created = true;
 	TRY(check_gist_rows(p, t, def));
-	return def->index->exclusion && !t->partitioning.strategy
-		   ? create_validated(p, t, def)
-		   : gw_ddl_create_index(&p->stmt, p->arena, def, created);
+	if (def->index->exclusion && !t->partitioning.strategy)
+		return create_validated(p, t, def);
+	e = gw_index_build(&p->stmt, p->arena, &build);
+	*created = build.id != 0;
+	return e;
 }

@@ -74,12 +74,13 @@ replace_referenced(struct gw_stmt *s, struct arena *a, struct replacing *r)
 }
 
 struct err *
-gw_ddl_replace_index(
-    struct gw_stmt *s, struct arena *a, const struct cl_index *x)
+gw_ddl_replace_index(struct gw_stmt *s, struct arena *a,
+    const struct cl_index *x, bool concurrently)
 {
 	struct cl_index copy = *x;
 	struct gw_index_def def = {.index = &copy};
-	struct gw_index_build build = {.def = &def};
+	struct gw_index_build build = {
+	    .def = &def, .concurrently = concurrently};
 	struct replacing r = {.original = x->id};
 	struct err *e;
 

@@ -185,7 +185,7 @@ replace_indexes(struct reindexing *x, struct arena *a, uint32_t oid)
 			x->rewrites = true;
 			return NULL;
 		}
-		TRY(gw_ddl_replace_index(&p->stmt, a, &def));
+		TRY(gw_ddl_replace_index(&p->stmt, a, &def, x->concurrently));
 	}
 	return NULL;
 }

@@ -2,9 +2,11 @@
  * LIKE its parent, and then attached. */
 #include "cluster/oid.h"
 #include "cluster/zones.h"
+#include "gateway/commands/index/progress.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/schema/placing.h"
 #include "gateway/schema/sharding.h"
+#include "gateway/task/task.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"
 
@@ -151,12 +153,29 @@ gw_partition_created(
 	return gw_partition_attach(&x, t, &ct->partition_of->values);
 }
 
+/* Each build for a partition counts as a unit of this task. */
+static struct gw_task *
+begin_builds(struct gw_portal *p, const struct cl_table *t, struct str name)
+{
+	struct gw_task *task = gw_task_begin(&p->stmt, p->arena, CL_TASK_INDEX);
+
+	(void)sql_part_tables(p->arena, p->env.catalog, t, &task->info.units);
+	task->info.units--;
+	task->info.database = t->database;
+	task->info.relation = cl_table_oid(t);
+	task->info.detail = name;
+	task->info.phase = GW_BUILDING;
+	return task;
+}
+
 struct err *
 gw_partition_create_index(struct gw_portal *p, const struct cl_table *t,
     const struct gw_index_def *def, bool *created)
 {
 	const struct sql_create_index *ci = p->st->stmt->u.create_index;
 	const struct cl_catalog *before = p->env.catalog;
+	struct gw_task *task;
+	struct err *e;
 
 	if (ci->concurrently)
 		return ERR(p->arena, ERRCODE_FEATURE_NOT_SUPPORTED,
@@ -168,7 +187,10 @@ gw_partition_create_index(struct gw_portal *p, const struct cl_table *t,
 		    p->arena, 0, "search indexes on partitioned tables");
 	TRY(gw_partition_lock(p, t));
 	TRY(gw_ddl_create_index(&p->stmt, p->arena, def, created));
-	return gw_partition_propagate(p, cl_table_oid(t), before, ci->only);
+	task = begin_builds(p, t, def->name);
+	e = gw_partition_propagate(p, cl_table_oid(t), before, ci->only);
+	gw_task_end(task, e);
+	return e;
 }
 
 struct err *

@@ -6,6 +6,7 @@
 #include "cluster/entry_table.h"
 #include "cluster/oid.h"
 #include "cluster/roles.h"
+#include "gateway/commands/index/progress.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/session/identity.h"
 #include "gateway/system/caller.h"
@@ -23,7 +24,8 @@ static const char *const kinds[] = {[CL_TASK_REPAIR] = "repair",
     [CL_TASK_BACKUP] = "backup",
     [CL_TASK_RESTORE] = "restore",
     [CL_TASK_VALIDATION] = "validation",
-    [CL_TASK_SCHEDULED] = "scheduled"};
+    [CL_TASK_SCHEDULED] = "scheduled",
+    [CL_TASK_LOAD] = "load"};
 
 /* ---- the list ---- */
 
@@ -49,8 +51,7 @@ add_build(struct arena *a, const struct cl_catalog *c,
 	    .relation = cl_table_oid(t),
 	    .index = def->id,
 	    .started = cl_stamp_us(o->stamp),
-	    .phase = def->ordered ? STR("building entry table")
-				  : STR("building index"),
+	    .phase = def->ordered ? STR("building entry table") : GW_BUILDING,
 	    .detail = def->name};
 }
 
@@ -143,6 +144,18 @@ may_see(struct gw_session *s, const struct cl_task_info *x)
 
 typedef void job_row(struct gw_fill *f, const struct cl_task_info *x);
 
+/* Returns the kind whose progress view shows the task. */
+static enum cl_task_kind
+shown_as(const struct cl_task_info *x)
+{
+	return x->kind == CL_TASK_REWRITE &&
+		       (str_eq(x->detail, GW_REWRITE_FOR_INDEX) ||
+			   str_eq(x->detail, GW_REWRITE_FOR_REINDEX) ||
+			   str_eq(x->detail, GW_REWRITE_FOR_KEY))
+		   ? CL_TASK_INDEX
+		   : (enum cl_task_kind)x->kind;
+}
+
 /* As in PostgreSQL, a progress view shows whose work it is to every role. */
 static struct err *
 fill_kind(struct gw_fill *f, enum cl_task_kind kind, job_row *details)
@@ -156,7 +169,8 @@ fill_kind(struct gw_fill *f, enum cl_task_kind kind, job_row *details)
 		const struct cl_object *database =
 		    cl_find(f->catalog, CL_DATABASE, x->database);
 
-		if (kind ? x->kind != kind || !x->pid : !may_see(f->session, x))
+		if (kind ? shown_as(x) != kind || !x->pid
+			 : !may_see(f->session, x))
 			continue;
 		if (x->pid)
 			gw_set_int(f, "pid", x->pid);
@@ -181,6 +195,9 @@ job_details(struct gw_fill *f, const struct cl_task_info *x)
 		      : x->units    ? (double)x->units_done / x->units
 				    : -1;
 
+	/* The rows are those of one partition. */
+	if (x->kind == CL_TASK_INDEX && x->units && x->rows_total)
+		done = (x->units_done + done) / x->units;
 	gw_set_int(f, "id", (int64_t)x->id);
 	if (x->kind < sizeof kinds / sizeof *kinds)
 		gw_set_text(f, "kind", kinds[x->kind]);
@@ -209,6 +226,36 @@ set_zeros(struct gw_fill *f, const char *const *columns)
 		gw_set_int(f, *columns++, 0);
 }
 
+static const char *
+index_command(const struct cl_task_info *x, const struct cl_index *def)
+{
+	bool concurrently = str_eq(x->phase, GW_BUILDING_CONCURRENTLY);
+
+	if (x->kind == CL_TASK_REWRITE
+		? str_eq(x->detail, GW_REWRITE_FOR_REINDEX)
+		: def && def->copy_of)
+		return concurrently ? "REINDEX CONCURRENTLY" : "REINDEX";
+	return concurrently ? "CREATE INDEX CONCURRENTLY" : "CREATE INDEX";
+}
+
+/* Returns the nearest of PostgreSQL's phases. */
+static const char *
+index_phase(const struct cl_task_info *x)
+{
+	if (str_eq(x->phase, STR("initializing")) ||
+	    (x->kind == CL_TASK_INDEX && !x->index))
+		return "initializing";
+	if (str_eq(x->phase, STR("waiting for writers")))
+		return x->rows ? "waiting for writers before validation"
+			       : "waiting for writers before build";
+	if (str_has_prefix(x->phase, STR("catching up")))
+		return "index validation: scanning table";
+	return str_eq(x->phase, STR("swapping tables")) ||
+		       (x->index && x->rows_total && x->rows >= x->rows_total)
+		   ? "building index: loading tuples in tree"
+		   : "building index: scanning table";
+}
+
 static void
 index_details(struct gw_fill *f, const struct cl_task_info *x)
 {
@@ -216,15 +263,18 @@ index_details(struct gw_fill *f, const struct cl_task_info *x)
 	    gw_catalog_now(gw_session_worker(f->session)->catalog), x->index);
 
 	gw_set_int(f, "relid", x->relation);
-	gw_set_int(f, "index_relid", def ? cl_index_oid(def) : 0);
-	gw_set_text(f, "command",
-	    def && def->copy_of ? "REINDEX CONCURRENTLY" : "CREATE INDEX");
-	gw_set_str(f, "phase", x->phase);
+	gw_set_int(f, "index_relid", def ? cl_index_original(def) : 0);
+	gw_set_text(f, "command", index_command(x, def));
+	gw_set_text(f, "phase", index_phase(x));
 	gw_set_int(f, "tuples_total", (int64_t)x->rows_total);
 	gw_set_int(f, "tuples_done", (int64_t)x->rows);
-	set_zeros(f, (const char *const[]){"lockers_total", "lockers_done",
-			 "current_locker_pid", "blocks_total", "blocks_done",
-			 "partitions_total", "partitions_done", NULL});
+	gw_set_int(
+	    f, "partitions_total", x->kind == CL_TASK_INDEX ? x->units : 0);
+	gw_set_int(
+	    f, "partitions_done", x->kind == CL_TASK_INDEX ? x->units_done : 0);
+	set_zeros(
+	    f, (const char *const[]){"lockers_total", "lockers_done",
+		   "current_locker_pid", "blocks_total", "blocks_done", NULL});
 }
 
 static void

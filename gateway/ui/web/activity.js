@@ -1,4 +1,4 @@
-// The Activity tab: lock waits, jobs, sessions and transactions.
+// The Activity tab: lock waits, jobs, copies, sessions and transactions.
 import { ApiError, administer, number, select } from './api.js';
 import { confirmAction } from './dialog.js';
 import { button, h, update } from './dom.js';
@@ -20,6 +20,7 @@ const SESSIONS = `SELECT pid, usename, datname, application_name, host(client_ad
 const RELATION_NAMES = `SELECT oid, regexp_replace(oid::regclass::text, '^public[.]', '') AS name
   FROM pg_class WHERE oid = ANY ($1::oid[])`;
 const JOBS = 'SELECT *, extract(epoch FROM now() - started) AS age FROM skaidb.jobs ORDER BY started';
+const COPIES = 'SELECT *, nullif(relid, 0) AS relation FROM pg_stat_progress_copy ORDER BY pid';
 // The latest of each kind come first, so that index builds do not hide a backup.
 const FINISHED_JOBS = `SELECT *, extract(epoch FROM finished - started) AS took, to_json(finished) #>> '{}' AS ended
   FROM (SELECT * FROM skaidb.finished_jobs
@@ -42,21 +43,22 @@ async function part(rows) {
 }
 
 /**
- * The lock waits, with the names of tables in the databases that the role may use.
+ * Replaces each row's `relation` by the table's name, in the databases that the role may use.
+ * @param {Promise<Row[]>} loading
  * @param {AbortSignal} signal
  */
-async function loadWaits(signal) {
-  const waits = await lockWaits(signal);
-  for (const db of new Set(waits.map(({ datname }) => datname))) {
-    const here = waits.filter((wait) => wait.datname === db && wait.relation);
+async function withNames(loading, signal) {
+  const rows = await loading;
+  for (const db of new Set(rows.map(({ datname }) => datname))) {
+    const here = rows.filter((row) => row.datname === db && row.relation);
     if (!db || here.length === 0) continue;
     const params = [`{${here.map(({ relation }) => relation).join()}}`];
     const names = await part(select(RELATION_NAMES, signal, { db, params }));
-    for (const wait of here) {
-      wait.relation = names.value?.find(({ oid }) => oid === wait.relation)?.name ?? `OID ${wait.relation}`;
+    for (const row of here) {
+      row.relation = names.value?.find(({ oid }) => oid === row.relation)?.name ?? `OID ${row.relation}`;
     }
   }
-  return waits;
+  return rows;
 }
 
 /**
@@ -66,9 +68,10 @@ async function loadWaits(signal) {
 async function load(signal) {
   const sessions = await select(SESSIONS, signal);
   const jobs = await part(select(JOBS, signal));
-  const waits = await part(loadWaits(signal));
+  const copies = await part(withNames(select(COPIES, signal), signal));
+  const waits = await part(withNames(lockWaits(signal), signal));
   const finished = await part(select(FINISHED_JOBS, signal));
-  return { sessions, jobs, finished, waits, transactions: await part(select(TRANSACTIONS, signal)) };
+  return { sessions, jobs, copies, finished, waits, transactions: await part(select(TRANSACTIONS, signal)) };
 }
 
 /**
@@ -145,25 +148,48 @@ function waitList(waits, sessions) {
 }
 
 /**
+ * @param {Row} work
+ * @param {Row[]} sessions
+ */
+function cancelButton({ pid }, sessions) {
+  const session = sessions.find((row) => row.pid === pid);
+  return h('div', { class: 'buttons' }, session && signalButton(session, false, 'Cancel'));
+}
+
+/**
  * @param {Row[]} jobs
  * @param {Row[]} sessions
  */
 function jobList(jobs, sessions) {
   if (jobs.length === 0) return empty('No job is running.');
-  /** @param {Row} job */
-  const cancel = (job) => {
-    const session = sessions.find((row) => row.pid === job.pid);
-    return session && signalButton(session, false, 'Cancel');
-  };
   return table('Jobs', [
     { title: 'Job', look: 'wrap', cell: (job) => [h('b', {}, job.kind), note(job.detail)] },
     { title: 'Table', cell: (job) => [job.relname ?? NONE, note(job.datname && `in ${job.datname}`)] },
     { title: 'Progress', look: 'wrap', cell: (job) => h('div', { class: 'move' }, job.phase,
       job.progress && h('progress', { value: Number(job.progress), 'aria-label': 'Progress of the job' })) },
-    { title: 'Rows', look: 'number', cell: (job) => count(number(job.rows_done)) },
+    { title: 'Rows', look: 'number', cell: (job) => [count(number(job.rows_done)),
+      note(job.rows_total && `of ${count(number(job.rows_total))}`)] },
     { title: 'Running', look: 'number', cell: (job) => duration(number(job.age)) },
-    { title: 'Actions', look: 'number', cell: (job) => h('div', { class: 'buttons' }, cancel(job)) },
+    { title: 'Actions', look: 'number', cell: (job) => cancelButton(job, sessions) },
   ], jobs, { key: (job) => job.id });
+}
+
+/**
+ * @param {Row[]} copies
+ * @param {Row[]} sessions
+ */
+function copyList(copies, sessions) {
+  if (copies.length === 0) return empty('No COPY is running.');
+  /** @param {Row} copy */
+  const age = (copy) => sessions.find((row) => row.pid === copy.pid)?.state_age;
+  return table('Copies', [
+    { title: 'Command', cell: (copy) => [h('b', {}, copy.command ?? 'hidden'), note(`session ${copy.pid}`)] },
+    { title: 'Table', cell: (copy) => [copy.relation ?? NONE, note(copy.datname && `in ${copy.datname}`)] },
+    { title: 'Rows', look: 'number', cell: (copy) => count(number(copy.tuples_processed)) },
+    { title: 'Size', look: 'number', cell: (copy) => bytes(number(copy.bytes_processed)) },
+    { title: 'Running', look: 'number', cell: (copy) => duration(number(age(copy))) },
+    { title: 'Actions', look: 'number', cell: (copy) => cancelButton(copy, sessions) },
+  ], copies, { key: (copy) => copy.pid });
 }
 
 /** @param {Row[]} jobs */
@@ -217,8 +243,8 @@ function transactionList(transactions) {
   ], transactions, { look: 'tall' });
 }
 
-/** @param {{sessions: Row[], jobs: Part, finished: Part, waits: Part, transactions: Part}} activity */
-function show({ sessions, jobs, finished, waits, transactions }) {
+/** @param {{sessions: Row[], jobs: Part, copies: Part, finished: Part, waits: Part, transactions: Part}} activity */
+function show({ sessions, jobs, copies, finished, waits, transactions }) {
   const open = sessions.filter((s) => s.transaction_age);
   const idle = open.filter((s) => s.state !== 'active');
   const longestWait = waits.value?.[0];
@@ -233,7 +259,8 @@ function show({ sessions, jobs, finished, waits, transactions }) {
     ]),
     panel('Lock waits', 'Longest first',
       loaded(waits, (rows) => [...rootList(rows, sessions), waitList(rows, sessions)])),
-    panel('Jobs', 'Long work on the nodes, oldest first', loaded(jobs, (rows) => jobList(rows, sessions))),
+    panel('Jobs', 'Long work, oldest first', loaded(jobs, (rows) => jobList(rows, sessions))),
+    panel('Copies', 'Running COPY statements', loaded(copies, (rows) => copyList(rows, sessions))),
     panel('Sessions', `Oldest transaction first${sessions.length > MOST_SESSIONS ? `; ${MOST_SESSIONS} shown` : ''}`,
       sessionList(sessions)),
     panel('Transactions', 'Those that hold row locks or are committing, oldest first',

@@ -208,6 +208,7 @@ st_conf_defaults(struct st_conf *c)
 	    .part_small = 32u << 10,
 	    .resolve_bytes = 1u << 20,
 	    .buffered_batch = 256,
+	    .packed_run = 256,
 	    .fold_percent = 25,
 	    .busy_gap_us = 20000,
 	    .contention_us = 2000000,
@@ -239,7 +240,7 @@ void
 st_conf_without_shortcuts(struct st_conf *c)
 {
 	c->scan_cache_bytes = 0;
-	c->buffered_batch = 0;
+	c->buffered_batch = c->packed_run = 0;
 	c->fold_percent = -1;
 	c->inline_reads = c->inline_writes = c->parallel_commit = false;
 	c->busy_gap_us = 0;

@@ -70,6 +70,7 @@ struct st_conf {
 	/* The fewest entries of a job that may use the change buffer; 0: off.
 	 */
 	uint32_t buffered_batch;
+	uint32_t packed_run;  /* the shortest run that is packed; 0: none is */
 	int32_t fold_percent; /* index/folding.h; -1: off */
 
 	_Atomic uint64_t

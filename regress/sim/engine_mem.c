@@ -8,6 +8,8 @@
 #include "cluster/key.h"
 #include "regress/sim/mem_map.h"
 #include "storage/engine/checksums.h"
+#include "storage/engine/pack.h"
+#include "storage/engine/packs.h"
 #include "storage/engine/prefetch.h"
 
 /* So small that a few hundred rows take several segments. */
@@ -85,6 +87,7 @@ struct engine_mem {
 	struct st_segments *segments;
 	struct st_gaps *gaps;
 	struct st_range_hints *range_hints;
+	struct st_packer *packer;
 	struct map *lanes;
 	struct lane *spare_lane;
 	struct flush *spare_flush;
@@ -95,6 +98,8 @@ struct engine_mem {
 	bool flush_busy;
 	size_t outstanding;
 };
+
+static const struct kv_ops mem_ops;
 
 /* ---- changes and their undoing ---- */
 
@@ -238,7 +243,7 @@ op_open(struct kv *base, enum kv_file f)
 
 	ASSERT(kv->n_cursors < KV_ENGINE_CURSORS_MAX);
 	*c = (struct mem_cur){
-	    .cur.ops = base->ops, .kv = kv, .file = f, .next = kv->cursors};
+	    .cur.ops = &mem_ops, .kv = kv, .file = f, .next = kv->cursors};
 	kv->cursors = c;
 	kv->n_cursors++;
 	return &c->cur;
@@ -359,9 +364,12 @@ attempt(struct mem_kv *kv, struct engine_mem *e, const struct engine_job *job)
 	st_segments_begin(&kv->kv.cached, e->segments);
 	st_gaps_begin(&kv->kv.gaps, e->gaps, job->kind == ENGINE_READ);
 	kv->hooks = &e->hooks;
+	st_packer_prepare(e->packer);
+	st_packer_begin(e->packer, &kv->kv);
 	st_change_buffer_begin(&kv->kv, e->base.change_buffer,
 	    st_change_buffer_epoch(e->base.change_buffer));
 	job->run(&kv->kv, job->arg);
+	st_packer_finish(e->packer);
 	while (kv->cursors)
 		op_close(&kv->cursors->cur);
 	kv_end(&kv->kv);
@@ -383,6 +391,39 @@ commit(struct engine_mem *e, struct mem_kv *kv)
 	d->n_unflushed++;
 }
 
+/* Attempts do not overlap here, so only the hooks make one fail. */
+static void
+end_attempt(struct engine_mem *e, struct mem_kv *kv, bool commits)
+{
+	st_packer_end(e->packer, commits);
+	st_change_buffer_end(&kv->kv, commits);
+	if (commits)
+		commit(e, kv);
+	else
+		take_back(e->disk, kv->last);
+}
+
+/* A job that has changed a pack fails twice, so that it unpacks that. */
+static void
+fail_attempts(struct engine_mem *e, const struct engine_job *job)
+{
+	struct engine_job remedy;
+	struct mem_kv kv;
+	bool has_edited;
+
+	attempt(&kv, e, job);
+	has_edited = st_packer_may_be_blocked(e->packer);
+	end_attempt(e, &kv, false);
+	if (!has_edited)
+		return;
+	attempt(&kv, e, job);
+	end_attempt(e, &kv, false);
+	while (st_packer_next_remedy(e->packer, &remedy)) {
+		attempt(&kv, e, &remedy);
+		end_attempt(e, &kv, true);
+	}
+}
+
 static void
 run_job(struct engine_mem *e, struct engine_job *job)
 {
@@ -400,20 +441,13 @@ run_job(struct engine_mem *e, struct engine_job *job)
 		if (us)
 			engine_note_disk_wait(&e->base, us);
 	}
-	if (h->conflict && h->conflict(h->arg)) {
-		attempt(&kv, e, job);
-		st_change_buffer_end(&kv.kv, false);
-		take_back(e->disk, kv.last);
-	}
+	if (h->conflict && h->conflict(h->arg))
+		fail_attempts(e, job);
 	attempt(&kv, e, job);
-	st_change_buffer_end(&kv.kv, !kv.kv.aborted);
 	ASSERT(job->kind == ENGINE_WRITE || !kv.last);
 	job->result = kv_result(&kv.kv, job->kind);
-	if (kv.kv.aborted) {
-		take_back(e->disk, kv.last);
-		return;
-	}
-	commit(e, &kv);
+	end_attempt(e, &kv, !kv.kv.aborted);
+	st_packer_job_done(e->packer);
 }
 
 static uint64_t
@@ -672,11 +706,26 @@ engine_mem_open(struct world *w, struct arena *a, struct engine_mem_disk *disk,
 	e->gaps = st_gaps_new(own, SCAN_CACHE_BYTES);
 	e->range_hints = st_range_hints_new(own);
 	e->base.change_buffer = st_change_buffer_new(own);
+	e->base.packs = st_packs_new(own);
+	e->packer = st_packer_new(own, e->base.packs, &mem_ops);
 	e->lanes = map_new(own);
 	list_init(&e->waiting);
 	list_init(&e->flushing);
 	*out = &e->base;
 	return NULL;
+}
+
+static void
+keep_all(struct engine_mem_disk *d)
+{
+	while (!list_empty(&d->unflushed)) {
+		struct txn *t = LIST_ENTRY(d->unflushed.next, struct txn, link);
+
+		list_del(&t->link);
+		forget(d, t->last);
+		mem_pool_put(&d->pool, t, sizeof *t);
+	}
+	d->n_unflushed = 0;
 }
 
 size_t
@@ -699,14 +748,7 @@ engine_mem_crash(struct engine_mem_disk *d, uint64_t seed)
 		mem_pool_put(&d->pool, t, sizeof *t);
 	}
 	/* What is left came through: it is on disk now. */
-	while (!list_empty(&d->unflushed)) {
-		struct txn *t = LIST_ENTRY(d->unflushed.next, struct txn, link);
-
-		list_del(&t->link);
-		forget(d, t->last);
-		mem_pool_put(&d->pool, t, sizeof *t);
-	}
-	d->n_unflushed = 0;
+	keep_all(d);
 	return lost;
 }
 
@@ -815,25 +857,77 @@ as_read(struct ranges *x, struct str key, struct str row, uint8_t *tombstone)
 	return read;
 }
 
-/* A walk through a file, with the change buffer if it is KV_INDEX. */
-struct records {
-	const struct mem_node *stored, *buffered;
+/* A walk through the stored records of a file, with those in packs. */
+struct stored {
+	const struct mem_node *node;
+	bool packed;
+	uint32_t at;
+	struct st_pack pack;
+	struct str key, val;
 };
 
-static struct records
-records_from(const struct engine_mem_disk *d, struct arena *a, enum kv_file f,
+static bool
+is_pack(enum kv_file f, const struct mem_node *n, struct st_pack *pack)
+{
+	return n && f <= KV_INDEX && st_pack_decode(n->key, n->val, pack);
+}
+
+static void
+show_stored(struct stored *s)
+{
+	if (!s->node)
+		return;
+	s->key = s->packed ? st_pack_key(&s->pack, s->at) : s->node->key;
+	s->val = s->packed ? st_pack_value(&s->pack, s->at) : s->node->val;
+}
+
+static void
+stored_from(struct stored *s, const struct engine_mem_disk *d, enum kv_file f,
     struct str from)
 {
-	struct records r = {mem_map_from(&d->files[f], from), NULL};
+	s->node = mem_map_from(&d->files[f], from);
+	s->packed = is_pack(f, s->node, &s->pack);
+	s->at = s->packed ? st_pack_find(&s->pack, from) : 0;
+	show_stored(s);
+}
+
+/* It checks that nothing lies within a pack, the first invariant of packs.h. */
+static void
+next_stored(struct stored *s, enum kv_file f)
+{
+	struct str previous = s->key;
+
+	if (!s->packed || ++s->at == s->pack.n) {
+		s->node = s->node->next[0];
+		s->packed = is_pack(f, s->node, &s->pack);
+		s->at = 0;
+	}
+	show_stored(s);
+	ASSERT(!s->node || str_cmp(previous, s->key) < 0);
+}
+
+/* The same, with the change buffer if it is KV_INDEX. */
+struct records {
+	enum kv_file file;
+	struct stored stored;
+	const struct mem_node *buffered;
+};
+
+static void
+records_from(struct records *r, const struct engine_mem_disk *d,
+    struct arena *a, enum kv_file f, struct str from)
+{
 	struct buf key;
 
+	r->file = f;
+	r->buffered = NULL;
+	stored_from(&r->stored, d, f, from);
 	if (f != KV_INDEX)
-		return r;
+		return;
 	buf_init(&key, a);
 	buf_str(&key, ST_BUFFERED_PREFIX);
 	buf_str(&key, from);
-	r.buffered = mem_map_from(&d->files[KV_META], buf_view(&key));
-	return r;
+	r->buffered = mem_map_from(&d->files[KV_META], buf_view(&key));
 }
 
 static bool
@@ -845,24 +939,24 @@ next_record(struct records *r, struct str *key, struct str *val)
 		int order;
 
 		*key = str_skip(n->key, ST_BUFFERED_PREFIX.len);
-		order = r->stored ? str_cmp(*key, r->stored->key) : -1;
+		order = r->stored.node ? str_cmp(*key, r->stored.key) : -1;
 		if (order > 0)
 			break;
 		r->buffered = n->next[0];
 		if (!n->val.len)
 			continue;
 		if (!order)
-			r->stored = r->stored->next[0];
+			next_stored(&r->stored, r->file);
 		if (str_eq(n->val, ST_BUFFERED_REMOVAL))
 			continue;
 		*val = str_skip(n->val, 1);
 		return true;
 	}
-	if (!r->stored)
+	if (!r->stored.node)
 		return false;
-	*key = r->stored->key;
-	*val = r->stored->val;
-	r->stored = r->stored->next[0];
+	*key = r->stored.key;
+	*val = r->stored.val;
+	next_stored(&r->stored, r->file);
 	return true;
 }
 
@@ -878,7 +972,7 @@ engine_mem_each(const struct engine_mem_disk *d, enum kv_file f,
 	struct buf key;
 
 	buf_init(&key, a);
-	r = records_from(d, a, f, with_slot(&key, f, from, NULL));
+	records_from(&r, d, a, f, with_slot(&key, f, from, NULL));
 	while (next_record(&r, &stored, &val)) {
 		struct str k = with_slot(&key, f, stored, &val);
 		uint8_t tombstone[CL_ROW_HEADER];
@@ -893,10 +987,29 @@ engine_mem_each(const struct engine_mem_disk *d, enum kv_file f,
 	arena_free(a);
 }
 
+/* Makes the records of a pack loose if it covers the stored key. No crash could
+ * undo a transaction afterwards, so all become durable. */
+static void
+unpack(struct engine_mem_disk *d, enum kv_file f, struct str key)
+{
+	struct mem_map *m = &d->files[f];
+	struct mem_node *n = mem_map_from(m, key);
+	struct st_pack pack;
+
+	if (!is_pack(f, n, &pack) || str_cmp(key, st_pack_key(&pack, 0)) < 0)
+		return;
+	keep_all(d);
+	mem_map_unlink(m, n);
+	for (uint32_t i = 0; i < pack.n; i++)
+		mem_map_link(m, mem_node_new(m, st_pack_key(&pack, i),
+				    st_pack_value(&pack, i)));
+}
+
 void
 engine_mem_add(
     struct engine_mem_disk *d, enum kv_file f, struct str key, struct str val)
 {
+	unpack(d, f, key);
 	ASSERT(!mem_map_find(&d->files[f], key));
 	mem_map_link(&d->files[f], mem_node_new(&d->files[f], key, val));
 }
@@ -914,15 +1027,24 @@ engine_mem_copy(struct arena *a, const struct engine_mem_disk *d)
 	return copy;
 }
 
-static struct mem_node *
-find_stored(const struct engine_mem_disk *d, enum kv_file f, struct str key)
+static struct str
+as_stored(struct arena *a, enum kv_file f, struct str key)
 {
-	struct arena *a = arena_new(NULL, "key");
-	struct mem_node *n;
 	struct buf stored;
 
 	buf_init(&stored, a);
-	n = mem_map_find(&d->files[f], with_slot(&stored, f, key, NULL));
+	return with_slot(&stored, f, key, NULL);
+}
+
+static struct mem_node *
+find_loose(struct engine_mem_disk *d, enum kv_file f, struct str key)
+{
+	struct arena *a = arena_new(NULL, "key");
+	struct mem_node *n;
+
+	key = as_stored(a, f, key);
+	unpack(d, f, key);
+	n = mem_map_find(&d->files[f], key);
 	arena_free(a);
 	return n;
 }
@@ -931,31 +1053,51 @@ struct str
 engine_mem_stored(
     const struct engine_mem_disk *d, enum kv_file f, struct str key)
 {
-	const struct mem_node *n = find_stored(d, f, key);
+	struct arena *a = arena_new(NULL, "key");
+	struct stored s;
+	bool found;
 
-	return n ? n->val : STR_NONE;
+	key = as_stored(a, f, key);
+	stored_from(&s, d, f, key);
+	found = s.node && str_eq(s.key, key);
+	arena_free(a);
+	return found ? s.val : STR_NONE;
 }
 
 void
 engine_mem_each_stored(const struct engine_mem_disk *d, enum kv_file f,
     void (*fn)(void *arg, struct str key, struct str val), void *arg)
 {
-	for (const struct mem_node *n = d->files[f].head->next[0]; n;
-	     n = n->next[0])
-		fn(arg, n->key, n->val);
+	struct stored s;
+
+	for (stored_from(&s, d, f, STR("")); s.node; next_stored(&s, f))
+		fn(arg, s.key, s.val);
+}
+
+struct str
+engine_mem_pack(const struct engine_mem_disk *d, enum kv_file f, struct str key)
+{
+	struct arena *a = arena_new(NULL, "key");
+	struct stored s;
+
+	stored_from(&s, d, f, as_stored(a, f, key));
+	arena_free(a);
+	return s.packed ? s.node->val : STR_NONE;
 }
 
 void
 engine_mem_forge(struct engine_mem_disk *d, enum kv_file f, struct str key,
     struct str new_key, struct str stored)
 {
-	struct mem_node *n = find_stored(d, f, key);
+	struct mem_node *n = find_loose(d, f, key);
 	struct str val = mem_pool_str(&d->pool, stored);
 
 	ASSERT(n && (!new_key.len || new_key.len == key.len));
 	mem_map_unlink(&d->files[f], n);
-	if (new_key.len)
+	if (new_key.len) {
+		unpack(d, f, new_key);
 		memcpy((char *)(uintptr_t)n->key.p, new_key.p, new_key.len);
+	}
 	mem_pool_put(&d->pool, n->val.p, n->val.len);
 	n->val = val;
 	mem_map_link(&d->files[f], n);

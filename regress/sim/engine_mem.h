@@ -72,6 +72,9 @@ struct str engine_mem_stored(
 /* As engine_mem_each, but with the keys and values as they are stored. */
 void engine_mem_each_stored(const struct engine_mem_disk *disk, enum kv_file f,
     void (*fn)(void *arg, struct str key, struct str val), void *arg);
+/* The bytes of the pack that has the first record from `key` on; or none. */
+struct str engine_mem_pack(
+    const struct engine_mem_disk *disk, enum kv_file f, struct str key);
 /* Gives a record these bytes and, unless it is empty, a new stored key of the
  * same length. */
 void engine_mem_forge(struct engine_mem_disk *disk, enum kv_file f,

@@ -356,6 +356,9 @@ boot_node(void *arg, struct world *w)
 			c.buffered_batch = 1;
 		c.cache_bytes = 16u << 10;
 	}
+	/* Most nodes pack the short runs that scenarios write. */
+	if (n->index % 3 != 2)
+		c.packed_run = 8;
 	c.fold_percent = n->fleet->conf.folds ? 0 : -1;
 	if (n->fleet->conf.no_shortcuts)
 		st_conf_without_shortcuts(&c);

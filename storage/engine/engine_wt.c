@@ -9,6 +9,7 @@
 #include "base/strand.h"
 #include "base/world_real.h"
 #include "storage/engine/engine_wt_threads.h"
+#include "storage/engine/packs.h"
 #include "storage/engine/salvage.h"
 #include "storage/engine/sizing.h"
 
@@ -640,6 +641,7 @@ engine_wt_open(struct world *w, struct arena *a,
 	e->store.segments = st_segments_new(e->arena, conf->scan_cache_bytes);
 	e->store.gaps = st_gaps_new(e->arena, gap_bytes(conf));
 	e->store.range_hints = st_range_hints_new(e->arena);
+	e->base.packs = e->store.packs = st_packs_new(e->arena);
 	e->store.readers =
 	    st_wt_readers_open(&e->store, e->arena, hand_back_one, e);
 	e->store.engine = e->store.readers ? &e->base : NULL;

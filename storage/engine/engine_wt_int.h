@@ -63,6 +63,7 @@ struct st_wt {
 	struct st_range_hints *range_hints;     /* NULL during a bulk load */
 	struct st_gaps *gaps;                   /* likewise */
 	struct st_change_buffer *change_buffer; /* likewise */
+	struct st_packs *packs;                 /* likewise */
 	/* Has KV_ROWS and KV_INDEX to itself; usually NULL. */
 	struct st_wt_bulk *bulk;
 

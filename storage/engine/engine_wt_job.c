@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/metrics.h"
 #include "storage/engine/engine_wt_int.h"
+#include "storage/engine/packs.h"
 #include "storage/engine/wt_private.h"
 
 #define CONFLICT_US       60000000u
@@ -24,6 +25,8 @@ struct wt_cur {
 	WT_CURSOR *c;
 	struct wt_cur *next;
 };
+
+static const struct kv_ops wt_ops;
 
 /* True when the call did its work; a conflict makes the job run again, and
  * everything else is the end. */
@@ -212,7 +215,7 @@ op_open(struct kv *base, enum kv_file f)
 		c = NEW(kv->arena, struct wt_cur);
 		c->kv = kv;
 		c->file = f;
-		c->cur.ops = base->ops;
+		c->cur.ops = &wt_ops;
 		r = kv->session->open_cursor(
 		    kv->session, st_wt_uris[f], NULL, NULL, &c->c);
 		if (r != 0)
@@ -378,6 +381,7 @@ st_wt_session(struct st_wt *e, struct wt_kv *kv, struct arena *a)
 	kv->kv.engine = e->engine;
 	kv->store = e;
 	kv->arena = a;
+	kv->kv.packer = st_packer_new(a, e->packs, &wt_ops);
 	r = e->conn->open_session(
 	    e->conn, NULL, "isolation=snapshot", &kv->session);
 	if (r != 0)
@@ -414,8 +418,10 @@ transact(struct wt_kv *kv, const struct engine_job *job)
 {
 	WT_SESSION *s = kv->session;
 	uint64_t epoch = st_change_buffer_epoch(kv->store->change_buffer);
-	int r = s->begin_transaction(s, NULL);
+	int r;
 
+	st_packer_prepare(kv->kv.packer);
+	r = s->begin_transaction(s, NULL);
 	if (r != 0)
 		st_wt_die(kv->store, "begin", r);
 	kv->kv.failed = kv->kv.aborted = kv->kv.freed = false;
@@ -423,8 +429,10 @@ transact(struct wt_kv *kv, const struct engine_job *job)
 	kv->kv.checksums = job->checksums;
 	kv->kv.dropped = kv->kv.pruned = 0;
 	kv->churn = (struct st_churn){.written = 0};
+	st_packer_begin(kv->kv.packer, &kv->kv);
 	st_change_buffer_begin(&kv->kv, kv->store->change_buffer, epoch);
 	job->run(&kv->kv, job->arg);
+	st_packer_finish(kv->kv.packer);
 	close_cursors(kv);
 	kv_end(&kv->kv);
 	/* Commit's own verdict is worthless after a conflict: it says 0 when
@@ -464,6 +472,7 @@ attempt(struct wt_kv *kv, const struct engine_job *job)
 	st_wt_timed_engine = kv->kv.engine;
 	done = transact(kv, job);
 	st_wt_timed_engine = NULL;
+	st_packer_end(kv->kv.packer, done && !kv->kv.aborted);
 	st_change_buffer_end(&kv->kv, done && !kv->kv.aborted);
 	st_segments_end(&kv->kv.cached);
 	st_gaps_end(&kv->kv.gaps);
@@ -520,6 +529,7 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 	    e->conf.conflict_us ? e->conf.conflict_us : CONFLICT_US;
 	uint64_t paused = 0;
 	unsigned pause = 1000, tries;
+	struct engine_job remedy;
 	/* Durable jobs only append to the logs, or write a few records. */
 	bool large = job->kind == ENGINE_WRITE && !job->light && !job->durable;
 
@@ -534,13 +544,16 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 			st_change_buffer_note_retry(e->change_buffer, 1);
 			allow_exceeding_cache(kv, true);
 		}
+		while (st_packer_next_remedy(kv->kv.packer, &remedy))
+			(void)attempt(kv, &remedy);
 		if (tries <= CONFLICTS_AT_ONCE)
 			continue;
 		if (paused >= limit)
 			give_up(e, tries);
 		/* The cache may need a moment to make room. */
 		usleep(pause);
-		paused += pause;
+		if (!st_packer_may_be_blocked(kv->kv.packer))
+			paused += pause;
 		if (pause < PAUSE_MAX_US)
 			pause += pause / 8;
 	}
@@ -548,6 +561,7 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 		allow_exceeding_cache(kv, false);
 	if (tries > 1)
 		st_change_buffer_note_retry(e->change_buffer, -1);
+	st_packer_job_done(kv->kv.packer);
 	job->result = kv_result(&kv->kv, job->kind);
 }
 

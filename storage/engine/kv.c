@@ -304,14 +304,6 @@ kv_del_range(struct kv *kv, enum kv_file f, struct str from, struct str to)
 		ops_of(kv, f)->del_range(kv, f, from, to);
 }
 
-void
-kv_expect_run(struct kv *kv, enum kv_file f, uint32_t n)
-{
-	(void)kv;
-	(void)n;
-	ASSERT(f == KV_ROWS || f == KV_INDEX);
-}
-
 struct kv_cur *
 kv_open(struct kv *kv, enum kv_file f)
 {

@@ -12,8 +12,9 @@
 #include "storage/engine/range_tombstones.h"
 #include "storage/engine/segments.h"
 
-/* A cursor on KV_INDEX may need a second one for the change buffer. */
-#define KV_ENGINE_CURSORS_MAX (2 * KV_CURSORS_MAX + 1)
+/* A cursor on KV_INDEX may need a second one for the change buffer, and the
+ * searches for packs have their own. */
+#define KV_ENGINE_CURSORS_MAX (2 * KV_CURSORS_MAX + 6)
 
 struct kv_ops {
 	bool (*get)(
@@ -76,6 +77,7 @@ struct kv {
 	struct st_range_cache *range_cache; /* in `scratch`; or NULL */
 	uint8_t tombstone[CL_ROW_HEADER];   /* of kv_get's covered row */
 	struct st_buffer_job buffered;      /* not of a view */
+	struct st_packer *packer;           /* packs.h; or NULL */
 };
 
 struct kv_cur {

@@ -107,6 +107,7 @@ put_rows(struct st_books *b, struct install *x, const struct cl_row *rows)
 	struct str rest;
 	bool ours = false;
 
+	st_books_expect(b, x->page->n_rows);
 	for (uint32_t i = 0; i < x->page->n_rows && !kv_failed(b->kv); i++) {
 		const struct cl_row *r = &rows[i];
 

@@ -92,8 +92,30 @@ may_share_records(const struct st_books *b)
 }
 
 void
+st_books_expect(struct st_books *b, uint32_t n)
+{
+	b->expected = b->gid.placement == CL_PLACEMENT_CATALOG ? 0 : n;
+	b->declared_id = 0;
+	kv_expect_run(b->kv, KV_ROWS, 0);
+}
+
+/* The keys of several hashed groups lie between each other, so each group would
+ * split the packs of the others. */
+static void
+declare_run(struct st_books *b, uint32_t table, struct str key)
+{
+	bool alone =
+	    cl_key_is_ordered(key) || (b->span.first == CL_SLOT_INTERLEAVED &&
+					  b->span.last == UINT16_MAX);
+
+	b->declared_id = table;
+	kv_expect_run(b->kv, KV_ROWS, alone ? b->expected : 0);
+}
+
+void
 st_books_begin_run(struct st_books *b, uint32_t n)
 {
+	st_books_expect(b, n);
 	b->packs = n >= PACKED_RUN_MIN && may_share_records(b);
 	if (n >= CURSOR_RUN_MIN)
 		st_probe_open(&b->probe, b->kv, n);
@@ -106,6 +128,7 @@ st_books_end_run(struct st_books *b)
 	for (uint32_t i = 0; b->packs && i < b->n; i++)
 		st_tombstones_flush(&b->deltas[i].tombstones, b->kv);
 	st_probe_close(&b->probe);
+	st_books_expect(b, 0);
 	b->packs = false;
 }
 
@@ -467,6 +490,8 @@ st_books_put(struct st_books *b, struct str key, struct str value)
 
 	if (!d || !cl_row_head(value, &h))
 		return;
+	if (b->expected && b->declared_id != d->table)
+		declare_run(b, d->table, key);
 	dead = h.flags & CL_ROW_TOMBSTONE;
 	t = tally_of(b, d, cl_key_slot_of(key));
 	b->replacing = b->index ? h.stamp : 0;

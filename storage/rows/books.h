@@ -82,6 +82,8 @@ struct st_books {
 	struct buf scratch, covered, delta;
 	struct st_probe probe; /* has a cursor within a long run */
 	struct st_range_delete range;
+	uint32_t expected;    /* st_books_expect */
+	uint32_t declared_id; /* the table for which the engine knows that */
 	bool packs; /* the run shares records of history and tombstones */
 	struct st_tally *tallies[ST_TALLY_BUCKETS];
 };
@@ -93,6 +95,8 @@ void st_books_open(struct st_books *b, struct kv *kv, struct arena *a,
 /* Before the first write: the node's history is to know of the writes. With an
  * `index` of 0 it keeps no old versions (st_history_end). */
 void st_books_history(struct st_books *b, struct st_history *h, uint64_t index);
+/* The caller's next `n` writes are mostly in key order (kv_expect_run). */
+void st_books_expect(struct st_books *b, uint32_t n);
 /* Between these two the caller puts, deletes or touches about `n` rows of one
  * transaction, which is faster if their keys ascend. The keys stay valid until
  * st_books_close. */

@@ -1,6 +1,7 @@
 #include "storage/runtime/merger.h"
 
 #include "storage/engine/change_buffer.h"
+#include "storage/engine/packs.h"
 #include "storage/runtime/catalog.h"
 
 /* Every bulk job changes all pages of the buffer, so it must fit the cache. */
@@ -22,6 +23,8 @@ st_merger_configure(struct st_node *n)
 		    bytes < BYTES_MAX ? bytes : BYTES_MAX);
 	if (b && st_catalog_has_level(n, CL_FEATURE_BUFFERED_REMOVALS))
 		st_change_buffer_allow_removals(b);
+	if (b && st_catalog_has_level(n, CL_FEATURE_PACKS))
+		st_packs_configure(n->engine->packs, n->conf.packed_run);
 }
 
 /* During a load the buffer stays nearly full, so that as many entries as

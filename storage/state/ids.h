@@ -23,6 +23,7 @@
  *     e                          -> the oldest catalog to purge by (purge.c)
  *     w                          -> its log was torn (raft/torn.h)
  *     i ...                      -> buffered index entries (change_buffer.h)
+ *     q file (1) id (4)          -> nothing: it may have packs (packs.h)
  *     P group                    -> ballot voted for, or acknowledged
  *     G group                    -> state of the group: applied, stamp, floor
  *     M group                    -> its members, once they were changed

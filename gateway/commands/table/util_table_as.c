@@ -13,6 +13,7 @@
 #include "gateway/session/session_uses.h"
 #include "gateway/session/trace_access.h"
 #include "gateway/session/txn/txn_snapshot.h"
+#include "gateway/task/task.h"
 #include "sql/access/need.h"
 #include "sql/bind/compatibility.h"
 #include "sql/bind/locale.h"
@@ -134,7 +135,8 @@ gw_table_query_bind(struct gw_portal *p, const struct sql_table_as *as,
 /* ---- the rows ---- */
 
 static struct err *
-copy_rows(struct arena *a, struct sql_cursor *from, struct sql_inserter *to)
+copy_rows(struct arena *a, struct sql_cursor *from, struct sql_inserter *to,
+    uint64_t *rows)
 {
 	struct arena *row = arena_new(a, "row");
 	struct val *vals;
@@ -145,6 +147,7 @@ copy_rows(struct arena *a, struct sql_cursor *from, struct sql_inserter *to)
 		if (!vals)
 			return NULL;
 		TRY(sql_insert_row(to, vals));
+		++*rows;
 	}
 }
 
@@ -175,7 +178,7 @@ open_inserter(struct gw_portal *p, const struct gw_table_query *q,
  * itself. They have to be committed together with the new table's rows. */
 static struct err *
 run_query(struct gw_portal *p, const struct gw_table_query *q,
-    struct sql_inserter *to)
+    struct sql_inserter *to, uint64_t *rows)
 {
 	const struct sql_source_ops *ops = p->source->ops;
 	struct sql_source_ops *unending = arena_dup(p->arena, ops, sizeof *ops);
@@ -192,7 +195,7 @@ run_query(struct gw_portal *p, const struct gw_table_query *q,
 	    q->prepared->n_params, p->source, &cursor);
 	gw_layout_enter(p->session, &scope);
 	if (!e)
-		e = copy_rows(p->arena, cursor, to);
+		e = copy_rows(p->arena, cursor, to, rows);
 	gw_layout_leave(p->session);
 	if (e)
 		e = err_copy(p->arena, e);
@@ -206,14 +209,14 @@ run_query(struct gw_portal *p, const struct gw_table_query *q,
  * functions keep the session's path (view/matview.c). */
 static struct err *
 run_qualified(struct gw_portal *p, const struct gw_table_query *q,
-    struct sql_inserter *to)
+    struct sql_inserter *to, uint64_t *rows)
 {
 	struct gw_session *s = p->session;
 	const char *path =
 	    gw_setting_get(gw_session_settings(s), "search_path");
 	const char *outer =
 	    gw_identity_qualify(s, arena_cstr(p->arena, str_c(path)));
-	struct err *e = run_query(p, q, to);
+	struct err *e = run_query(p, q, to, rows);
 
 	(void)gw_identity_qualify(s, outer);
 	return e;
@@ -230,6 +233,7 @@ check_not_dropped(struct gw_portal *p, uint32_t oid)
 	    "cannot drop a relation while a query in this session fills it");
 }
 
+/* *rows advances while the query runs. */
 static struct err *
 fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
     uint64_t *rows)
@@ -248,8 +252,8 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
 	t = cl_catalog_table(gw_txn_catalog(p->session), table);
 	oid = t ? cl_table_oid(t) : table;
 	e = t && t->query && p->env.postgres >= 17
-		? run_qualified(p, q, inserter)
-		: run_query(p, q, inserter);
+		? run_qualified(p, q, inserter, rows)
+		: run_query(p, q, inserter, rows);
 	dropped = check_not_dropped(p, oid);
 	if (!e && !dropped)
 		e = sql_insert_end(inserter, rows);
@@ -285,13 +289,36 @@ drop_again(struct gw_portal *p, uint32_t table, struct err *cause)
 	    STR_FMT(name), e->message);
 }
 
+/* Lists the statement in skaidb.jobs until `a` is freed. The job belongs to the
+ * session's role, not to the owner as whom a view's query runs. */
+static struct gw_task *
+list_load(struct gw_portal *p, struct arena *a, uint32_t table)
+{
+	const struct cl_catalog *c = gw_txn_catalog(p->session);
+	const struct cl_table *t = cl_catalog_table(c, table);
+	const struct cl_object *role =
+	    cl_find(c, CL_ROLE, gw_identity_login_role(p->session));
+	struct gw_task *task = gw_task_begin(&p->stmt, a, CL_TASK_LOAD);
+
+	task->info.role = role && !role->u.role.superuser ? role->id : 0;
+	task->info.database = p->env.database;
+	if (t && !cl_id_is_temp(table))
+		task->info.relation = cl_table_oid(t);
+	task->info.detail = str_c(sql_tag(p->st->stmt));
+	task->info.phase = STR("loading rows");
+	return task;
+}
+
 struct err *
 gw_table_query_run(
     struct gw_portal *p, const struct gw_table_query *q, uint32_t table)
 {
-	uint64_t rows = 0;
-	struct err *e = fill(p, q, table, &rows);
+	struct arena *listed = arena_new(p->arena, "load");
+	struct gw_task *task = list_load(p, listed, table);
+	struct err *e = fill(p, q, table, &task->info.rows);
+	uint64_t rows = task->info.rows;
 
+	arena_free(listed);
 	p->spent = true;
 	if (e && gw_pending_active(&p->stmt))
 		return e;

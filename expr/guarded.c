@@ -114,11 +114,15 @@ static struct err *
 write_value(void *arg)
 {
 	const struct output *o = arg;
+	const struct ex_type *t = ex_type(o->v->type);
 
+	ASSERT(t);
+	if (o->v->null)
+		return NULL;
 	if (o->binary)
-		ex_send(o->to, *o->v);
+		t->send(o->to, *o->v);
 	else
-		ex_out(o->to, o->env, *o->v);
+		t->out(o->to, o->env, *o->v);
 	return NULL;
 }
 
@@ -128,7 +132,7 @@ ex_output(struct buf *b, struct arena *a, const struct ex_env *env,
 {
 	struct output o = {b, env, &v, binary};
 	bool is_long =
-	    !v.null && val_has_bytes(v.type) && v.u.s.len >= EX_LONG_VALUE;
+	    !v.null && v.u.s.len >= EX_LONG_VALUE && val_has_bytes(v.type);
 
 	return ex_guarded(a, is_long ? env : NULL, write_value, &o);
 }

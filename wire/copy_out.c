@@ -2,23 +2,6 @@
 #include "base/guard_copy.h"
 #include "wire/copy.h"
 
-/* A search covers at most so many bytes between two polls. */
-#define SEARCH_MAX 4096u
-
-/* Returns the offset of the next byte of the set from `at` on, or v.len. */
-static inline size_t
-next_of(struct str v, size_t at, struct byte_set set)
-{
-	for (;;) {
-		size_t end = v.len - at > SEARCH_MAX ? at + SEARCH_MAX : v.len;
-
-		guard_poll();
-		at = byte_search(str_of(v.p, end), at, set);
-		if (at < end || end == v.len)
-			return at;
-	}
-}
-
 static void
 text_value(struct buf *b, char delimiter, struct str v)
 {
@@ -26,7 +9,7 @@ text_value(struct buf *b, char delimiter, struct str v)
 	const struct byte_set special = {'\r' + 1, '\\', delimiter, delimiter};
 
 	while (v.len) {
-		size_t plain = next_of(v, 0, special);
+		size_t plain = byte_search_polling(v, 0, special);
 		char c;
 
 		if (plain)
@@ -50,7 +33,8 @@ csv_needs_quotes(const struct wire_copy_opts *o, struct str v, bool alone)
 
 	if (str_eq(v, o->null) || (alone && str_eq(v, STR("\\."))))
 		return true;
-	for (size_t i = 0; (i = next_of(v, i, special)) < v.len; i++)
+	for (size_t i = 0; (i = byte_search_polling(v, i, special)) < v.len;
+	     i++)
 		if (v.p[i] == o->delimiter || v.p[i] == o->quote ||
 		    v.p[i] == '\n' || v.p[i] == '\r')
 			return true;

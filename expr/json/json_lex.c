@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "base/byte_search.h"
 #include "base/guard.h"
 #include "expr/text/text_int.h"
 
@@ -115,6 +116,9 @@ lex_word(struct js_lex *l)
 
 /* ---- strings ---- */
 
+/* The bytes that a string cannot have without an escape. */
+#define ESCAPED ((struct byte_set){0x20, '"', '\\', '\\'})
+
 struct string {
 	struct buf *out;
 	uint32_t high; /* a surrogate that waits for its other half; 0 = none */
@@ -218,12 +222,9 @@ lex_escape(struct js_lex *l, struct string *s)
 static bool
 lex_plain_string(struct js_lex *l)
 {
-	const uint8_t *p = (const uint8_t *)l->text.p;
-	size_t end = l->at;
+	const char *p = l->text.p;
+	size_t end = byte_search(l->text, l->at, ESCAPED);
 
-	while (end < l->text.len && p[end] >= 0x20 && p[end] != '"' &&
-	       p[end] != '\\')
-		end++;
 	if (end == l->text.len || p[end] != '"')
 		return false;
 	l->value = str_of(p + l->at, end - l->at);
@@ -275,17 +276,35 @@ lex_string(struct js_lex *l)
 
 /* ---- tokens ---- */
 
+static bool
+is_blank(char c)
+{
+	return c == ' ' || c == '\t' || c == '\n' || c == '\r';
+}
+
+/* Returns JS_END if `c` is no punctuation. */
+static enum js_tok
+punctuation(char c)
+{
+	static const char marks[] = "{}[],:";
+
+#pragma GCC unroll 6
+	for (size_t i = 0; i < sizeof marks - 1; i++)
+		if (c == marks[i])
+			return (enum js_tok)(JS_LBRACE + i);
+	return JS_END;
+}
+
 /* Moves to the next token. */
 static struct err *
 next(struct js_lex *l)
 {
-	static const char marks[] = "{}[],:";
-	const char *mark;
+	enum js_tok mark;
 	struct err *e = NULL;
 	char c;
 
 	guard_poll();
-	while (more(l) && strchr(" \t\n\r", here(l)) && here(l))
+	while (is_blank(here(l)))
 		l->at++;
 	l->token = str_of(l->text.p + l->at, 0);
 	if (!more(l)) {
@@ -293,9 +312,9 @@ next(struct js_lex *l)
 		return NULL;
 	}
 	c = here(l);
-	mark = c ? strchr(marks, c) : NULL;
-	if (mark) {
-		l->tok = (enum js_tok)(JS_LBRACE + (mark - marks));
+	mark = punctuation(c);
+	if (mark != JS_END) {
+		l->tok = mark;
 		l->at++;
 	} else if (c == '"') {
 		e = lex_string(l);
@@ -460,13 +479,10 @@ js_quote(struct buf *b, struct str s)
 	size_t done = 0;
 
 	buf_u8(b, '"');
-	for (size_t i = 0; i < s.len; i++) {
+	for (size_t i; (i = byte_search_polling(s, done, ESCAPED)) < s.len;) {
 		uint8_t c = (uint8_t)s.p[i];
 		const char *at;
 
-		guard_poll();
-		if (c >= 0x20 && c != '"' && c != '\\')
-			continue;
 		buf_put(b, s.p + done, i - done);
 		done = i + 1;
 		at = c ? strchr(from, c) : NULL;

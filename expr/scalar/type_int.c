@@ -10,6 +10,8 @@
 #include "expr/type_impl.h"
 #include "expr/val_set.h"
 
+#define SAFE_DIGITS 18u
+
 struct width {
 	uint32_t type;
 	const char *name;
@@ -44,8 +46,8 @@ spelled_in(struct arena *a, const struct width *w, struct str text,
 }
 
 /* As PostgreSQL, an overflow is told before garbage behind it is seen. */
-static struct err *
-int_in(struct arena *a, const struct ex_env *env, const struct width *w,
+__attribute__((noinline)) static struct err *
+general_in(struct arena *a, const struct ex_env *env, const struct width *w,
     struct str text, struct val *out)
 {
 	struct str t = text, digits;
@@ -78,6 +80,23 @@ int_in(struct arena *a, const struct ex_env *env, const struct width *w,
 	if (t.len)
 		return ex_bad_text(a, w->name, text);
 	val_set_int(out, w->type, neg ? v : -v);
+	return NULL;
+}
+
+/* Most texts are only digits, and too few of them to overflow 64 bits. */
+static inline struct err *
+int_in(struct arena *a, const struct ex_env *env, const struct width *w,
+    struct str text, struct val *out)
+{
+	int64_t v = 0;
+	size_t i = 0;
+
+	if (text.len <= SAFE_DIGITS)
+		for (; i < text.len && ascii_is_digit(text.p[i]); i++)
+			v = v * 10 + (text.p[i] - '0');
+	if (!i || i < text.len || v > w->max)
+		return general_in(a, env, w, text, out);
+	val_set_int(out, w->type, v);
 	return NULL;
 }
 
@@ -153,17 +172,19 @@ static void
 int_out(struct buf *b, const struct ex_env *env, struct val v)
 {
 	uint64_t m = v.u.i < 0 ? -(uint64_t)v.u.i : (uint64_t)v.u.i;
-	char text[24];
-	size_t at = sizeof(text);
+	size_t digits = 1;
+	char *to;
 
 	(void)env;
-	do {
-		text[--at] = (char)('0' + m % 10);
-		m /= 10;
-	} while (m);
+	/* m is below 10^19, so the power cannot overflow. */
+	for (uint64_t power = 10; power <= m; power *= 10)
+		digits++;
 	if (v.u.i < 0)
-		text[--at] = '-';
-	buf_put(b, text + at, sizeof(text) - at);
+		buf_u8(b, '-');
+	to = buf_reserve(b, digits);
+	b->len += digits;
+	for (; digits; m /= 10)
+		to[--digits] = (char)('0' + m % 10);
 }
 
 /* What is gone has only its number left. */

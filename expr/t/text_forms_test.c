@@ -140,7 +140,46 @@ integers_are_read_as_by_strtoll(void)
 			want >= -max - 1;
 		MUST(valid == !ex_in(a, &ex_env_default, widths[round % 3].type,
 				  -1, str_c(text), &v));
-		MUST(!valid || (!v.null && v.u.i == want));
+		MUST(!valid || cu_str_equal(text_of(a, &ex_env_default, v),
+				   arena_printf(a, "%lld", want)));
+	}
+	arena_free(a);
+}
+
+/* The input spells each byte as an escape sequence, or as the output does. */
+static void
+json_strings_are_escaped_byte_by_byte(void)
+{
+	static const char from[] = "\"\\\b\f\n\r\t", to[] = "\"\\bfnrt";
+	struct arena *a = arena_new(NULL, "test");
+
+	for (int round = 0; round < ROUNDS / 4; round++, arena_reset(a)) {
+		unsigned len = below(round % 100 ? 50 : 9000),
+			 rarity = 1 + below(2 * len + 1);
+		struct buf spelled, want;
+		struct val v;
+
+		buf_init(&spelled, a);
+		buf_init(&want, a);
+		for (unsigned i = 0; i < len; i++) {
+			unsigned c = below(rarity) ? 'a' : 1 + below(127);
+			const char *at = strchr(from, (int)c);
+
+			buf_printf(&spelled, "\\u%04x", c);
+			if (at)
+				buf_printf(&want, "\\%c", to[at - from]);
+			else if (c < ' ')
+				buf_printf(&want, "\\u%04x", c);
+			else
+				buf_u8(&want, (uint8_t)c);
+		}
+		MUST(!ex_in(a, &ex_env_default, EX_JSONB, -1,
+		    str_c(arena_printf(a, "\t{ \"%s\"\r:[\"%s\",1]\n}",
+			buf_cstr(&spelled), buf_cstr(&want))),
+		    &v));
+		MUST(cu_str_equal(text_of(a, &ex_env_default, v),
+		    arena_printf(a, "{\"%s\": [\"%s\", 1]}", buf_cstr(&want),
+			buf_cstr(&want))));
 	}
 	arena_free(a);
 }
@@ -249,6 +288,8 @@ timestamps_are_written_as_by_printf(void)
 CU_MAIN("text_forms",
     {"uuids_follow_their_grammar", uuids_follow_their_grammar},
     {"integers_are_read_as_by_strtoll", integers_are_read_as_by_strtoll},
+    {"json_strings_are_escaped_byte_by_byte",
+	json_strings_are_escaped_byte_by_byte},
     {"iso_dates_are_read_as_all_others", iso_dates_are_read_as_all_others},
     {"timestamps_are_written_as_by_printf",
 	timestamps_are_written_as_by_printf})

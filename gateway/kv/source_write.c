@@ -15,6 +15,9 @@
 #include "sql/access/usage.h"
 #include "sql/exec/row_key.h"
 
+/* Most rows fit, and so are not copied while their buffer grows. */
+#define ROW_ROOM 256u
+
 static struct err *
 encode(struct arena *a, const struct sql_write *w, size_t row_max,
     struct str *value)
@@ -30,6 +33,7 @@ encode(struct arena *a, const struct sql_write *w, size_t row_max,
 	if (w->kind == SQL_DELETE)
 		return NULL;
 	buf_init(&b, a);
+	buf_reserve(&b, ROW_ROOM);
 	TRY(ex_table_row(a, w->table, w->vals, row_max, &b));
 	if (ex_has_level(CL_FEATURE_ROW_CHECKSUMS))
 		cl_row_sign(buf_view(&b));

@@ -196,7 +196,7 @@ a_search_finds_the_first_special_byte(void)
 
 	srand((unsigned)cu_seed());
 	for (int round = 0; round < 50000; round++, arena_reset(a)) {
-		struct str s = random_value(a, below(40));
+		struct str s = random_value(a, below(70));
 		struct byte_set set = {
 		    (uint8_t)below(16), '\\', (char)below(16), '\x89'};
 		size_t from = below((unsigned)s.len + 1), at = from;

@@ -364,10 +364,12 @@ size_of(const struct val *vals, uint32_t n)
 	size_t bytes = 0;
 
 	for (uint32_t i = 0; i < n; i++) {
-		const struct ex_type *t = ex_type(vals[i].type);
+		const struct ex_type *t = vals[i].null || !vals[i].u.s.len
+					      ? NULL
+					      : ex_type(vals[i].type);
 
 		bytes += 16;
-		if (!vals[i].null && t && t->len < 0)
+		if (t && t->len < 0)
 			bytes += vals[i].u.s.len;
 	}
 	return bytes;

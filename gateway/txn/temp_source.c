@@ -324,6 +324,7 @@ write_rows(struct router *r, struct arena *a, struct sql_write *w, size_t n)
 	for (size_t i = 0; i < n && !e; i++) {
 		ASSERT(cl_id_is_temp(w[i].table->id));
 		tied |= w[i].tied;
+		arena_reset(scratch);
 		e = write_row(r, scratch, &w[i]);
 		if (!e && w[i].result == SQL_WRITE_DONE)
 			gw_overlay_note_departure(

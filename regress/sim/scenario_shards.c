@@ -393,6 +393,44 @@ const struct scenario scenario_folded = {
     .check = check_folded,
 };
 
+/* An index is built folded only while no tag is NULL. */
+static void
+work_folded_build(struct client *c)
+{
+	if (c->index > 3) {
+		change_tags(c);
+		if (rng_below(&c->rng, 8))
+			(void)scenario_command(
+			    c, "UPDATE f SET tag = k WHERE tag IS NULL");
+	} else if (c->index != 1) {
+		compare_tags(c, (unsigned)rng_below(&c->rng, QUERIES));
+	} else {
+		client_sleep(c, rng_exp(&c->rng, SECOND));
+		if (remove_lost(c) || c->run->phase != RUN_WORK)
+			return;
+		(void)scenario_command(
+		    c, "ALTER TABLE f DROP CONSTRAINT IF EXISTS f_tag_key");
+		(void)scenario_command(
+		    c, "DROP INDEX CONCURRENTLY IF EXISTS i");
+		(void)scenario_command(c, "CREATE UNIQUE INDEX CONCURRENTLY IF "
+					  "NOT EXISTS i ON f (tag)");
+	}
+}
+
+const struct scenario scenario_folded_build = {
+    .name = "folded_build",
+    .claim =
+	"a unique index that is built folded beside writers matches the rows",
+    .clients = 5,
+    .faults_not = CHAOS_APART,
+    .think_us = 150000,
+    .replication = 3,
+    .shape = shape_folded,
+    .setup = setup_folded,
+    .work = work_folded_build,
+    .check = check_folded,
+};
+
 /* ---- a raise of the feature level ---- */
 
 /* The number of the transfer in progress, or 0. */

@@ -851,8 +851,9 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_lost_group, &scenario_lost_shards, &scenario_lost_handover,
     &scenario_lost_range, &scenario_failover_wide, &scenario_costly,
     &scenario_poison_scan, &scenario_unique_cold, &scenario_assumed_values,
-    &scenario_attached_draw, &scenario_folded, &scenario_failover_idle,
-    &scenario_lost_history, &scenario_lock_share, NULL};
+    &scenario_attached_draw, &scenario_folded, &scenario_folded_build,
+    &scenario_failover_idle, &scenario_lost_history, &scenario_lock_share,
+    NULL};
 
 const struct scenario *
 scenario_named(const char *name)

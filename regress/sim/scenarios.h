@@ -76,6 +76,7 @@ extern const struct scenario scenario_backfill;
 extern const struct scenario scenario_entry_tables;
 extern const struct scenario scenario_amcheck;
 extern const struct scenario scenario_unique_cold, scenario_folded;
+extern const struct scenario scenario_folded_build;
 extern const struct scenario scenario_tasks;
 extern const struct scenario scenario_index_pages;
 extern const struct scenario scenario_bulk, scenario_sorted_build;

@@ -143,7 +143,8 @@ run_in_lane(struct attempt *x, void (*job)(struct kv *kv, void *arg))
 	const struct st_group *g = x->group;
 
 	return st_gid_eq(g->gid, x->gid) && suits(g, x->def) &&
-	       st_catalog_is_member(g->node, x->gid) && !is_within_commit(g) &&
+	       st_catalog_is_member(g->node, x->gid) &&
+	       (!is_within_commit(g) || mutate("folded_within_commit")) &&
 	       engine_run(g->node->engine, st_group_lane(x->gid), ENGINE_WRITE,
 		   job, x) == ENGINE_OK;
 }

@@ -9,6 +9,7 @@
 #include "expr/exclusion/footprint.h"
 #include "expr/func.h"
 #include "expr/index_cover.h"
+#include "expr/index_stored.h"
 #include "expr/inverted/gist.h"
 #include "expr/property.h"
 #include "expr/range/range.h"
@@ -477,11 +478,8 @@ ex_index_read(struct arena *a, const struct ex_index *x, struct str pk,
 	    a, x->table, pk, row, x->ids, x->n_ids, *inputs);
 }
 
-/* The usual case of ex_index_row_key, which builds and bulk writes spend their
- * time in. Returns false, with `out` unchanged, for anything else: a NULL, a
- * default, a large or converted value, or an error. */
-static bool
-put_stored_key(struct arena *a, const struct ex_index *x, struct str pk,
+bool
+ex_index_stored_key(struct arena *a, const struct ex_index *x, struct str pk,
     struct str row, struct buf *out)
 {
 	struct val vals[CL_INDEX_COLUMNS_MAX] NOT_ZEROED;
@@ -490,7 +488,7 @@ put_stored_key(struct arena *a, const struct ex_index *x, struct str pk,
 	struct cl_row_col col;
 	uint32_t found = 0;
 
-	if (!cl_row_open(row, &it))
+	if (!x->stored_types || !cl_row_open(row, &it))
 		return false;
 	while (cl_row_step(&it, &col))
 		for (uint32_t i = 0; i < x->n_ids; i++) {
@@ -525,7 +523,7 @@ ex_index_row_key(struct arena *a, const struct ex_index *x, struct str pk,
 {
 	struct val *vals;
 
-	*in = x->stored_types && put_stored_key(a, x, pk, row, out);
+	*in = ex_index_stored_key(a, x, pk, row, out);
 	if (*in)
 		return NULL;
 	TRY(ex_index_read(a, x, pk, row, &vals));

@@ -397,7 +397,13 @@ const struct scenario scenario_folded = {
 static void
 work_folded_build(struct client *c)
 {
-	if (c->index > 3) {
+	if (c->index == 3) {
+		/* Its steps keep the numbers of rows and entry rows equal. */
+		(void)scenario_command(
+		    c, arena_printf(c->arena,
+			   "UPDATE f SET tag = k + %u WHERE k %% 4 = 0",
+			   ACCOUNTS * (unsigned)rng_below(&c->rng, 4)));
+	} else if (c->index > 3) {
 		change_tags(c);
 		if (rng_below(&c->rng, 8))
 			(void)scenario_command(

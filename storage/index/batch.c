@@ -8,6 +8,7 @@
 #include "cluster/row.h"
 #include "cluster/shape.h"
 #include "expr/index_libraries.h"
+#include "expr/index_stored.h"
 #include "expr/table.h"
 #include "storage/engine/kv.h"
 #include "storage/index/unique_int.h"
@@ -39,6 +40,9 @@ struct reading {
 	bool full;
 	const struct cl_shards *shards; /* of an ordered table, or NULL */
 	bool needs_trials; /* the sandbox may not have evaluated every row */
+	bool collated;
+	bool plain;                  /* has_plain_entries */
+	struct buf entry_key, entry; /* of the last row */
 };
 
 /* A column became NOT NULL with the index, for a primary key: writers that know
@@ -104,52 +108,64 @@ check_local_key(const struct reading *r, struct str pk, struct str row,
 	return ex_index_row_key(r->row, r->index, pk, row, &key, &in);
 }
 
-/* Sets r->full if the batch has to end before this row. */
-static struct err *
-add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
+/* Whether the key of an entry row is that of the local entry without its owner,
+ * and its value has nothing but the owner. */
+static bool
+has_plain_entries(const struct cl_index *def)
 {
-	struct st_claims *c = r->c;
-	struct st_claim k = {.key = key, .row_slot = slot};
-	const struct cl_table *entries = c->def->entries;
-	struct cl_row_head h;
-	struct ex_entry e;
-	uint32_t slots = r->slots;
-	uint16_t key_slot;
-	struct buf out;
+	const struct cl_table *t = def->entries;
 
-	kv_need_row(r->kv, row);
-	if (!cl_row_head(row, &h) || (h.flags & CL_ROW_TOMBSTONE))
-		return NULL;
-	arena_reset(r->row);
-	k.stamp = h.stamp;
-	k.pk = str_skip(k.key, CL_KEY_PREFIX);
-	TRY(st_chunks_for_index(r->kv, r->row, c->def, cl_key_slot_of(key),
-	    &(struct cl_row){k.pk, row}, &row));
-	/* A commit is being applied in steps. If it keeps the entry's value, it
-	 * may write no entry, so the row must be read again. */
-	if (!row.len) {
-		if (mutate("incomplete_row_passed"))
-			return NULL;
-		c->incomplete = (struct st_incomplete){key, h.stamp, slot};
-		r->full = true;
+	if (def->ordered || def->exclusion || t->n_pkey != def->n_columns)
+		return false;
+	for (uint32_t i = 0; i < def->n_columns; i++) {
+		const struct cl_index_column *c = &def->columns[i];
+		const struct ex_type *type = ex_type(c->type);
+
+		if (t->pkey[i] != i + 1 || c->desc || c->nulls_first || !type ||
+		    !type->key_exact)
+			return false;
+	}
+	return true;
+}
+
+void
+st_claim_put_entry(struct buf *b, const struct cl_index *def, struct str pk)
+{
+	cl_row_begin(b, 0);
+	cl_row_col(b, def->n_columns + 1, CL_TAG_BYTEA, pk);
+}
+
+/* Appends the entry's primary key to r->entry_key, unless the row has no entry.
+ */
+static struct err *
+derive_entry(struct reading *r, struct str pk, struct str row)
+{
+	const struct st_claims *c = r->c;
+	struct ex_entry e;
+
+	if (r->plain &&
+	    ex_index_stored_key(r->row, r->index, pk, row, &r->entry_key)) {
+		r->entry_key.len -= pk.len;
 		return NULL;
 	}
-	if (r->needs_trials)
-		TRY(trial_run(r, k.pk, row));
 	TRY(ex_index_row_entry(
-	    r->row, r->index, k.pk, arena_str(r->row, row), &e));
-	r->bytes += row.len / 8; /* bounds the work on wide rows */
-	if (st_index_is_collated(c->def))
-		r->bytes += st_collation_cost(c->catalog, key, row);
+	    r->row, r->index, pk, arena_str(r->row, row), &e));
 	if (!e.in)
 		return c->def->exclusion || c->def->ordered
 			   ? NULL
 			   : check_nulls(c, e.vals);
-	TRY(check_local_key(r, k.pk, row, &e));
-	key_slot = ex_table_key_slot(entries, c->placement, slots, e.key);
-	buf_init(&out, r->row);
-	ex_table_row_key(&out, entries, key_slot, e.key);
-	k.entry_key = arena_str(c->arena, buf_view(&out));
+	TRY(check_local_key(r, pk, row, &e));
+	buf_str(&r->entry_key, e.key);
+	return ex_table_row(
+	    r->row, c->def->entries, e.vals, CL_VALUE_MAX, &r->entry);
+}
+
+/* Copies the claim into the list, or sets r->full. */
+static struct err *
+list_claim(struct reading *r, struct st_claim k)
+{
+	struct st_claims *c = r->c;
+
 	k.slot = cl_key_group(c->catalog, c->placement, k.entry_key);
 	if (k.slot >= c->placement->n_slots)
 		return ERR(c->arena, ERRCODE_DATA_CORRUPTED,
@@ -159,13 +175,73 @@ add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
 	r->full = r->values && map_get(r->values, k.entry_key);
 	if (r->full)
 		return NULL;
+	if (!r->entry.len)
+		st_claim_put_entry(&r->entry, c->def, k.pk);
+	k.entry_key = arena_str(c->arena, k.entry_key);
+	k.entry = arena_str(c->arena, buf_view(&r->entry));
+	k.key = arena_str(c->arena, k.key);
+	k.pk = str_skip(k.key, CL_KEY_PREFIX);
 	if (r->values)
 		map_put(r->values, k.entry_key, r);
-	out.len = 0;
-	TRY(ex_table_row(r->row, entries, e.vals, CL_VALUE_MAX, &out));
-	k.entry = arena_str(c->arena, buf_view(&out));
-	r->bytes += k.key.len + k.entry_key.len + k.entry.len;
 	c->list[c->n++] = k;
+	return NULL;
+}
+
+static void
+put_key_slot(struct reading *r)
+{
+	uint16_t slot = ex_table_key_slot(r->c->def->entries, r->c->placement,
+	    r->slots, str_skip(buf_view(&r->entry_key), CL_KEY_PREFIX));
+
+	r->entry_key.p[CL_KEY_PREFIX - 2] = (uint8_t)(slot >> 8);
+	r->entry_key.p[CL_KEY_PREFIX - 1] = (uint8_t)slot;
+}
+
+/* Sets r->full if the batch has to end before this row. */
+static struct err *
+add_row(struct reading *r, uint16_t slot, struct str key, struct str row)
+{
+	struct st_claims *c = r->c;
+	struct str pk = str_skip(key, CL_KEY_PREFIX);
+	struct cl_row_head h;
+	struct st_claim k;
+
+	kv_need_row(r->kv, row);
+	if (!cl_row_head(row, &h) || (h.flags & CL_ROW_TOMBSTONE))
+		return NULL;
+	arena_reset(r->row);
+	if (cl_row_is_large(row))
+		TRY(st_chunks_for_index(r->kv, r->row, c->def,
+		    cl_key_slot_of(key), &(struct cl_row){pk, row}, &row));
+	/* A commit is being applied in steps. If it keeps the entry's value, it
+	 * may write no entry, so the row must be read again. */
+	if (!row.len) {
+		if (mutate("incomplete_row_passed"))
+			return NULL;
+		c->incomplete = (struct st_incomplete){
+		    arena_str(c->arena, key), h.stamp, slot};
+		r->full = true;
+		return NULL;
+	}
+	if (r->needs_trials)
+		TRY(trial_run(r, pk, row));
+	r->entry_key.len = CL_KEY_PREFIX;
+	r->entry.len = 0;
+	TRY(derive_entry(r, pk, row));
+	r->bytes += row.len / 8; /* bounds the work on wide rows */
+	if (r->collated)
+		r->bytes += st_collation_cost(c->catalog, key, row);
+	if (r->entry_key.len == CL_KEY_PREFIX)
+		return NULL;
+	put_key_slot(r);
+	k = (struct st_claim){key, h.stamp, pk, slot,
+	    .entry_key = buf_view(&r->entry_key), .entry = buf_view(&r->entry)};
+	if (c->take)
+		c->take(c->take_arg, &k);
+	else
+		TRY(list_claim(r, k));
+	r->bytes += key.len + r->entry_key.len + r->entry.len;
+	r->span_of[slot]->n += !r->full;
 	return NULL;
 }
 
@@ -231,12 +307,13 @@ read_spans(
     struct reading *r, struct kv_cur *cur, struct st_span *spans, uint32_t n)
 {
 	struct st_claims *c = r->c;
-	struct buf prefix, last;
+	struct buf prefix, last, key;
 	struct err *e = NULL;
 	struct str k, v;
 	bool more;
 
 	buf_init(&last, c->arena);
+	buf_init(&key, c->arena);
 	buf_init(&prefix, c->arena);
 	cl_key_prefix(
 	    &prefix, c->table->id, st_claims_key_slot(c, spans->slot));
@@ -248,6 +325,7 @@ read_spans(
 			? cl_shards_group(r->shards, str_skip(k, CL_KEY_PREFIX))
 			: cl_slot_group(c->placement, cl_key_slot_of(k)));
 		bool own = s && cl_key_cmp(k, s->after) > 0;
+		struct buf passed;
 
 		if (!own && r->shards) {
 			k = next_shard(r, k);
@@ -258,11 +336,14 @@ read_spans(
 		r->full = own ? r->rows++ >= c->rows_max ||
 				    r->bytes >= st_claims_bytes_max(c)
 			      : r->skipped++ >= 4 * ST_SLICE_SKIPS;
+		buf_set(&key, k);
 		if (own && !r->full)
-			e = add_row(r, s->slot, arena_str(c->arena, k), v);
+			e = add_row(r, s->slot, buf_view(&key), v);
 		if (e || r->full)
 			break;
-		buf_set(&last, k);
+		passed = key;
+		key = last;
+		last = passed;
 		more = kv_next(cur, &k, &v);
 	}
 	for (struct st_span *s = spans; s < spans + n; s++) {
@@ -281,8 +362,6 @@ order_by_span(struct reading *r)
 	struct st_claim *read = c->list;
 	uint32_t first = 0;
 
-	for (uint32_t i = 0; i < c->n; i++)
-		r->span_of[read[i].row_slot]->n++;
 	if (c->n_spans == 1 || !c->n)
 		return;
 	read = arena_dup(c->arena, read, c->n * sizeof *read);
@@ -310,8 +389,8 @@ by_shard_and_key(const void *left, const void *right)
 	    str_skip(y->entry_key, CL_KEY_PREFIX));
 }
 
-void
-st_claims_sort(struct st_claims *c)
+static void
+sort_claims(struct st_claims *c)
 {
 	bool in_order = true;
 
@@ -336,6 +415,8 @@ read_claims(struct kv *kv, struct st_claims *c, struct map *values)
 	    .values = values,
 	    .shards = c->table->ordered ? cl_shards_of(c->catalog, c->table->id)
 					: NULL,
+	    .collated = st_index_is_collated(c->def),
+	    .plain = has_plain_entries(c->def),
 	    .slots = cl_catalog_cluster(c->catalog)->slots};
 	struct kv_cur *cur = kv_open(kv, KV_ROWS);
 	struct err *e = ex_index_open(c->arena, c->table, c->def, &r.index);
@@ -343,6 +424,9 @@ read_claims(struct kv *kv, struct st_claims *c, struct map *values)
 
 	if (!e)
 		e = ex_index_check_libraries(c->arena, c->def);
+	buf_init(&r.entry_key, c->arena);
+	buf_init(&r.entry, c->arena);
+	cl_key_prefix(&r.entry_key, c->def->entries->id, 0);
 	c->n = 0;
 	c->incomplete.key = STR_NONE;
 	r.span_of = NEW_N(c->arena, struct st_span *, c->placement->n_slots);
@@ -386,12 +470,12 @@ read_job(struct kv *kv, void *arg)
 	struct st_claims *c = arg;
 
 	read_claims(kv, c, NULL);
-	st_claims_sort(c);
+	sort_claims(c);
 	c->cut = has_duplicates(c) && !mutate("unique_batch_unlooked");
 	if (!c->cut)
 		return;
 	read_claims(kv, c, map_new(c->arena));
-	st_claims_sort(c);
+	sort_claims(c);
 }
 
 bool

@@ -56,6 +56,11 @@ struct st_claims {
 	uint32_t n;
 	/* By the entry's shard and key; NULL after the load. */
 	struct st_claim **sorted;
+	/* If it is set, it gets each claim that is read in place of `list`. The
+	 * claim has views and no `slot`, and an empty `entry` if that would
+	 * have only the owner. */
+	void (*take)(void *arg, const struct st_claim *k);
+	void *take_arg;
 	struct st_written *written; /* for `loaded` of the spans */
 	/* A write that the batch has not seen commits above this stamp. */
 	cl_stamp as_of;
@@ -95,10 +100,11 @@ st_claims_bytes_max(const struct st_claims *c)
 					    : page;
 }
 
-/* In a job: fills the spans and `list`, which has room for `rows_max`. */
+/* In a job: fills the spans, and passes their claims to `take`. */
 void st_claims_collect(struct kv *kv, struct st_claims *c);
-/* Sets `sorted`. */
-void st_claims_sort(struct st_claims *c);
+/* Appends the entry row that has only its owner. */
+void st_claim_put_entry(
+    struct buf *b, const struct cl_index *def, struct str pk);
 /* In a fiber: fills the spans and `list`. Returns false if the read failed. */
 bool st_claims_read(struct st_claims *c);
 

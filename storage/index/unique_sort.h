@@ -25,6 +25,7 @@ struct st_unique_sort {
 	struct arena *arena;
 	struct st_sorting *sorting;
 	uint32_t table_version;
+	cl_stamp newest;               /* of the rows that were read */
 	struct st_round_group *groups; /* by number */
 	uint32_t n_groups;
 	enum { ST_ROUND_READING, ST_ROUND_LOADING, ST_ROUND_SWEEPING } phase;

@@ -281,14 +281,14 @@ st_pace_keep(struct st_pending *p)
 	list_push(kept, &p->item.link);
 }
 
-const struct st_pending *
+struct st_pending *
 st_pace_kept(const struct st_group *g, uint64_t index, struct raft_term *before)
 {
 	if (!g->pace)
 		return NULL;
 	LIST_FOREACH(at, &g->pace->kept)
 	{
-		const struct st_pending *p = pending_at(at);
+		struct st_pending *p = pending_at(at);
 
 		if (p->entry.index > index)
 			break;
@@ -300,7 +300,7 @@ st_pace_kept(const struct st_group *g, uint64_t index, struct raft_term *before)
 	return NULL;
 }
 
-const struct st_pending *
+struct st_pending *
 st_pace_kept_next(const struct st_pending *p)
 {
 	struct list *next = p->item.link.next;

@@ -30,10 +30,10 @@ void st_pace_frame_ended(struct st_link *l, uint64_t sent_us);
  * is streaming still lacks it. */
 void st_pace_keep(struct st_pending *p);
 /* The kept entry with that index, and the ballot of the one before; or NULL. */
-const struct st_pending *st_pace_kept(
+struct st_pending *st_pace_kept(
     const struct st_group *g, uint64_t index, struct raft_term *before);
 /* The kept entry that follows; or NULL. */
-const struct st_pending *st_pace_kept_next(const struct st_pending *p);
+struct st_pending *st_pace_kept_next(const struct st_pending *p);
 /* Frees the kept entries that no follower waits for. */
 void st_pace_release(struct st_group *g);
 

@@ -438,6 +438,21 @@ add_entry(struct frame *f, struct raft_append *h, struct str bytes)
 	h->count++;
 }
 
+static void
+unref_ev(void *pending)
+{
+	st_pending_unref(pending);
+}
+
+/* The frame is encoded later, when the log may have let go of the entry. */
+static void
+add_pending(struct frame *f, struct raft_append *h, struct st_pending *p)
+{
+	p->refs++;
+	arena_cleanup(f->arena, unref_ev, p);
+	add_entry(f, h, p->bytes);
+}
+
 static bool
 has_room(const struct frame *f)
 {
@@ -505,13 +520,12 @@ fill_from_memory(struct frame *f, struct st_group *g, struct raft_append *h)
 	uint64_t next = h->prev.index + h->count + 1;
 	struct raft_term before;
 
-	for (const struct st_pending *x = st_pace_kept(g, next, &before);
+	for (struct st_pending *x = st_pace_kept(g, next, &before);
 	     x && has_room(f); x = st_pace_kept_next(x), next++)
-		add_entry(f, h, arena_str(f->arena, x->bytes));
+		add_pending(f, h, x);
 	for (; next > g->raft->applied && next <= g->raft->last && has_room(f);
 	     next++)
-		add_entry(f, h,
-		    arena_str(f->arena, st_group_pending(g, next)->bytes));
+		add_pending(f, h, st_group_pending(g, next));
 }
 
 static void

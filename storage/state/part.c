@@ -3,6 +3,11 @@
 #include "cluster/chunk.h"
 #include "cluster/key.h"
 
+/* The usual encoded sizes of a Prepare without keys, and of the kind and the
+ * lengths of a write. */
+#define HEAD_BYTES        112u
+#define KEY_FRAMING_BYTES 4u
+
 /* Nobody waits for a part to be granted its locks. */
 static void
 granted_ev(struct st_lock_req *req)
@@ -76,6 +81,24 @@ make_runs(struct st_part *p, bool fingerprints)
 	}
 }
 
+static void
+copy_entry(struct st_part *p, const struct st_entry *e)
+{
+	struct err *err;
+	struct buf b;
+
+	buf_init(&b, p->rows);
+	buf_reserve(&b, p->size);
+	st_entry_encode(&b, e);
+	p->bytes = buf_view(&b);
+	p->size = b.len;
+	err = st_entry_decode(p->rows, p->bytes, &p->e);
+	ASSERT(!err);
+}
+
+/* A part that only refers to its log entry shares that entry's rows. The log
+ * keeps an entry in memory until it is applied or its leader has stepped down,
+ * and by then the part is written or dropped. */
 struct st_part *
 st_part_new(
     struct arena *parent, const struct st_entry *e, enum st_part_form form)
@@ -83,20 +106,19 @@ st_part_new(
 	struct arena *a = arena_new(parent, "prepared part");
 	struct st_part *p = NEW(a, struct st_part);
 	struct st_entry bare = *e;
-	struct err *err;
-	struct buf b;
 
 	p->arena = a;
 	p->rows = arena_new(a, "prepared rows");
-	buf_init(&b, p->rows);
-	bare.n_riders = 0;
-	st_entry_encode(&b, &bare);
-	p->bytes = buf_view(&b);
-	p->size = b.len;
 	p->large = form != ST_PART_WHOLE;
 	p->in_log = p->large && (e->part & CL_PART_PUSHABLE);
-	err = st_entry_decode(p->rows, p->bytes, &p->e);
-	ASSERT(!err);
+	p->size = HEAD_BYTES + st_part_bytes(e) +
+		  ((size_t)e->n_shared + e->n_writes) * KEY_FRAMING_BYTES;
+	bare.n_riders = 0;
+	bare.riders = NULL;
+	if (p->in_log)
+		p->e = bare;
+	else
+		copy_entry(p, &bare);
 	/* The list outlasts the rows. */
 	if (e->n_participants)
 		p->e.participants = arena_dup(a, e->participants,

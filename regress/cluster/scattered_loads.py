@@ -169,6 +169,61 @@ def a_rewrite_sorts_scattered_keys_and_catches_up() -> None:
         c.query("select bt_index_check('t_u_key', true)")
 
 
+INDEXED = """
+    create extension amcheck;
+    create table t (n int primary key, k uuid not null, u text unique, v int, w int[]);
+    insert into t select g, md5(g::text)::uuid, md5(g || 'u'), g % 100, array[g % 7]
+      from generate_series(1, 30000) g;
+    create index on t (v);
+    create index on t using gin (w);
+    create unique index on t (lower(u)) where v > 0"""
+DEFINITIONS = ("select indexrelid, pg_get_indexdef(indexrelid), indisvalid"
+               " from pg_index where indrelid = 't'::regclass and not indisprimary"
+               " order by 1")
+
+
+@claim
+def a_large_rewrite_builds_its_indexes_after_the_copy() -> None:
+    with Cluster(nodes=3, gateways=1) as c, ThreadPoolExecutor() as pool:
+        c.query(INDEXED)
+        definitions, cur, added = c.query(DEFINITIONS), c.connect().cursor(), 0
+        for sql in ("alter table t alter v type bigint",
+                    "alter table t drop constraint t_pkey, add primary key (k)",
+                    "begin; update t set u = 'own' where n = 1;"
+                    "alter table t alter n type bigint; commit",
+                    "alter table t drop constraint t_pkey"):
+            rewrite = pool.submit(cur.execute, sql)
+            while not rewrite.done():
+                added += 1
+                c.query("insert into t values (-%(n)s, gen_random_uuid(), %(n)s, 5,"
+                        " '{9}'); update t set u = md5(u), v = 5 where u = md5(%(u)s)",
+                        {"n": added, "u": f"{added * 100 + 5}u"})
+            rewrite.result()
+            equal([row[::2] for row in c.query(DEFINITIONS)],
+                  [row[::2] for row in definitions])
+            for index in "t_u_key", "t_v_idx", "t_lower_idx":
+                c.query("select bt_index_check(%s, true)", (index,))
+            equal(c.query("set enable_seqscan = off;"
+                          "select (select count(*) from t where v = 5),"
+                          " (select count(*) from t where w @> '{9}')"),
+                  [(300 + added, added)])
+            equal(c.refusal("insert into t values (0, gen_random_uuid(), md5('7u'))")
+                  .diag.constraint_name, "t_u_key")
+        equal(c.query("repair cluster")[0][1:3], (0, 0))
+
+
+@claim
+def a_sorted_rewrite_reports_a_duplicate_key() -> None:
+    with Cluster(nodes=1, gateways=1) as c:
+        c.query(INDEXED)
+        c.query("update t set k = (select k from t where n = 1) where n = 29000")
+        change = "alter table t drop constraint t_pkey, add primary key (k)"
+        for sql in change, f"begin; {change}; commit":
+            equal(c.refusal(sql).diag.message_detail,
+                  "Key (k)=(c4ca4238-a0b9-2382-0dcc-509a6f75849b) is duplicated.")
+        equal(c.query("select count(*) from t"), [(30000,)])
+
+
 @claim
 def the_build_of_an_inverted_index_reads_its_postings_once() -> None:
     """A long key makes 40 MB of postings from 2 MB of rows."""

@@ -42,17 +42,23 @@ struct running {
 };
 
 static struct err *
-change(struct running *x, struct err *(*decide)(struct gw_change *, void *))
+take_catalog(struct running *x)
 {
-	struct cl_catalog *now;
+	struct cl_catalog *now =
+	    gw_catalog_retain(gw_temp_newest(x->stmt), x->r->arena);
 
-	TRY(gw_change_run(x->stmt, x->r->arena, decide, x));
-	now = gw_catalog_retain(gw_temp_newest(x->stmt), x->r->arena);
 	x->stmt->catalog = x->env.catalog = now;
 	x->created = x->r->id != 0;
 	return x->created && !cl_catalog_table(now, x->r->id)
 		   ? gw_pending_lost(x->r->arena)
 		   : NULL;
+}
+
+static struct err *
+change(struct running *x, struct err *(*decide)(struct gw_change *, void *))
+{
+	TRY(gw_change_run(x->stmt, x->r->arena, decide, x));
+	return take_catalog(x);
 }
 
 /* The foreign keys of the table, then those that reference it. */
@@ -210,6 +216,31 @@ stop_writers(struct running *x)
 	return await_writes(x);
 }
 
+static struct err *
+decide_indexes(struct gw_change *ch, void *arg)
+{
+	const struct running *x = arg;
+
+	ch->online = x->online;
+	return gw_rewrite_create_waiting(ch, x->r);
+}
+
+/* Writers of the old table go on, and the catch-up maintains the indexes. */
+static struct err *
+build_indexes(struct running *x, struct gw_copier *c)
+{
+	struct gw_stmt *s = x->stmt;
+
+	if (!x->r->n_waiting)
+		return NULL;
+	x->task->info.phase = STR("building indexes");
+	gw_stmt_progress(s);
+	TRY(change(x, decide_indexes));
+	TRY(gw_rewrite_await_indexes(s, x->r));
+	TRY(take_catalog(x));
+	return gw_copier_reopen(c);
+}
+
 /* Whether a snapshot has all rows, and the history has their changes. */
 static bool
 suits_snapshots(const struct running *x)
@@ -238,6 +269,7 @@ copy_at_nodes(
 	struct gw_node_copy *copy;
 
 	TRY(gw_node_copy_run(x->task, c, def, &copy));
+	TRY(build_indexes(x, c));
 	if (!x->online)
 		return NULL;
 	TRY(gw_node_copy_approach(copy));
@@ -245,12 +277,17 @@ copy_at_nodes(
 	return gw_node_copy_finish(copy);
 }
 
+/* The online pass reads no snapshot, so a backfill could find a value twice. */
 static struct err *
 copy_at_gateway(struct running *x, struct gw_copier *c)
 {
+	if (x->online)
+		TRY(build_indexes(x, c));
 	x->task->info.phase = STR("copying rows at the gateway");
-	if (!x->online)
-		return gw_copy_all(c);
+	if (!x->online) {
+		TRY(gw_copy_all(c));
+		return build_indexes(x, c);
+	}
 	TRY(gw_copy_online(c));
 	TRY(stop_writers(x));
 	x->task->info.phase = STR("catching up, writers wait");
@@ -289,6 +326,8 @@ copy(struct running *x)
 		return copy_at_gateway(x, c);
 	def.sorts = def.conversion.len &&
 		    gw_rewrite_scatters(x->task, x->r, gw_copier_converter(c));
+	if (def.sorts)
+		gw_copier_sort_all(c);
 	if (def.sorts && !x->online)
 		return copy_at_gateway(x, c);
 	def.arena = arena_new(a, "copy at nodes");
@@ -431,7 +470,7 @@ decide_swap(struct gw_change *ch, void *arg)
 static bool
 has_no_rows(struct gw_change *ch, const struct gw_rewrite *r)
 {
-	return r->id && !r->loads && !r->added &&
+	return r->id && !r->loads && !r->added && !r->n_waiting &&
 	       !cl_id_is_temp(r->bound->id) &&
 	       gw_assume_empty(ch, r->bound->id);
 }
@@ -458,6 +497,7 @@ decide_create(struct gw_change *ch, void *arg)
 
 	TRY(find_old(ch, x->r, &old));
 	TRY(gw_inherit_check_known(ch, &old.u.table));
+	x->r->n_waiting = 0;
 	TRY(gw_rewrite_create(ch, x->r, &old));
 	x->empty = has_no_rows(ch, x->r);
 	ch->online = x->online && !x->empty;
@@ -592,6 +632,7 @@ run_ev(void *arg)
 	if (x->r->loads || sql_has_exclusion(x->env.catalog, t) ||
 	    (x->r->added && x->r->added->index->exclusion))
 		x->online = false;
+	x->r->backfills = gw_rewrite_backfills(x->stmt, x->r);
 	TRY(change(x, decide_create));
 	if (!x->r->id)
 		return NULL;

@@ -15,16 +15,21 @@
 #include "base/arena_evict.h"
 #include "base/mutate.h"
 #include "cluster/row.h"
+#include "expr/large.h"
+#include "expr/level.h"
 #include "expr/table.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
+#include "gateway/kv/batch.h"
 #include "gateway/kv/load_sort.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/task/pause.h"
 #include "gateway/txn/overlay_source.h"
 #include "gateway/txn/temp.h"
+#include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
+#include "sql/access/usage.h"
 #include "sql/exec/spill/store.h"
 
 /* After so many rows that cannot be copied the statement will most likely
@@ -60,6 +65,7 @@ struct gw_copier {
 	const struct gw_rewrite *rewrite;
 	struct gw_stmt *stmt;
 	struct arena *arena;
+	const struct sql_env *env;
 	struct sql_source *source, *target;
 	const struct cl_table *to;
 	struct gw_converter *converter;
@@ -68,7 +74,7 @@ struct gw_copier {
 	void (*missing)(void *arg, struct str key, struct str new_key);
 	void *missing_arg;
 	int64_t n_rows;
-	bool yields;
+	bool yields, sorts_all;
 	uint64_t working_since_us;
 
 	uint32_t *columns; /* the ids of all columns of `to` */
@@ -86,6 +92,12 @@ struct gw_copier {
 	struct copied **rows; /* the owner of each insertion */
 	uint32_t n_writes, writes_cap, rows_cap;
 	size_t batch_bytes; /* of its large rows */
+	/* Its *plain* rows, which are sent as they were converted. */
+	struct gw_batch_row *plain;
+	struct copied **plain_rows;
+	uint32_t n_plain, plain_cap, plain_rows_cap;
+	size_t
+	    plain_max; /* the bytes of such a row's value; 0: there are none */
 
 	struct sql_temp *temp;
 	struct sql_store *log;
@@ -101,6 +113,9 @@ reset_batch(struct gw_copier *c)
 	c->writes = NULL;
 	c->batch_bytes = 0;
 	c->rows_cap = c->n_writes = c->writes_cap = 0;
+	c->plain = NULL;
+	c->plain_rows = NULL;
+	c->plain_rows_cap = c->n_plain = c->plain_cap = 0;
 }
 
 static void
@@ -114,15 +129,28 @@ reset_window(struct gw_copier *c)
 	c->end = &c->first;
 }
 
-/* It applies each call by itself, and takes large values. */
-static struct sql_source *
-batch_source(struct gw_stmt *s, struct arena *a, const struct sql_env *env)
+/* The target applies each call by itself. It takes the rows that need chunks,
+ * an xmin, or the session's temporary storage. */
+static void
+open_target(struct gw_copier *c)
 {
 	const struct gw_overlay_rules rules = {
 	    .applied = GW_BATCH_BY_BATCH, .validate = true};
+	struct gw_stmt *s = c->stmt;
+	struct arena *a = c->arena;
+	const struct cl_table *t =
+	    cl_catalog_table(c->env->catalog, c->rewrite->id);
 
-	return gw_overlay_source_new(
-	    a, s, gw_overlay_new(a, &s->worker->conf->spill), &rules, env);
+	c->to = t;
+	c->target = gw_temp_source(a, s,
+	    gw_overlay_source_new(a, s,
+		gw_overlay_new(a, &s->worker->conf->spill), &rules, c->env),
+	    c->env);
+	c->plain_max =
+	    ex_large_target(t) < s->row_max ? ex_large_target(t) : s->row_max;
+	if (s->ops->stores_xmin || cl_id_is_temp(t->id) || t->open ||
+	    t->series.window_us)
+		c->plain_max = 0;
 }
 
 struct err *
@@ -139,14 +167,14 @@ gw_copier_new(struct gw_task *task, const struct gw_rewrite *r,
 	    .rewrite = r,
 	    .stmt = s,
 	    .arena = a,
+	    .env = env,
 	    .source = source,
-	    .target = gw_temp_source(a, s, batch_source(s, a, env), env),
-	    .to = cl_catalog_table(env->catalog, r->id),
 	    .window = arena_new(a, "rewritten rows"),
 	    .new_rows = gw_load_sort_new(a, s, sizeof(struct origin)),
 	    .entries = gw_load_sort_new(a, s, sizeof(struct origin)),
 	    .batch = arena_new(a, "batch"),
 	    .temp = sql_temp_new(a, env)};
+	open_target(c);
 	p = cl_catalog_placement(env->catalog, c->to->placement);
 	c->n_slots = p && !p->ranged ? p->n_slots : 1;
 	c->columns = NEW_N(a, uint32_t, c->to->n_columns);
@@ -157,6 +185,14 @@ gw_copier_new(struct gw_task *task, const struct gw_rewrite *r,
 	c->request = gw_converter_request(c->converter);
 	return r->added ? gw_computed_try(a, env, r->bound, r->added->index)
 			: NULL;
+}
+
+struct err *
+gw_copier_reopen(struct gw_copier *c)
+{
+	ASSERT(!c->first);
+	open_target(c);
+	return gw_converter_reopen(c->converter, c->arena);
 }
 
 struct gw_converter *
@@ -184,6 +220,12 @@ void
 gw_copier_yield(struct gw_copier *c, bool yields)
 {
 	c->yields = yields;
+}
+
+void
+gw_copier_sort_all(struct gw_copier *c)
+{
+	c->sorts_all = true;
 }
 
 static struct err *
@@ -237,16 +279,21 @@ log_next(struct gw_copier *c, struct sql_reader *log, struct copied *row)
 /* A write with an unknown outcome fails the statement, which drops the table.
  */
 static struct err *
-write_target(struct gw_copier *c, struct sql_write *w, uint32_t n)
+write_error(struct gw_copier *c, struct err *e)
 {
-	struct err *e =
-	    n ? c->target->ops->write(c->target, c->batch, w, n) : NULL;
-
 	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
 		return e;
 	TRY(gw_stmt_check(c->stmt, c->batch));
 	return gw_stmt_unreached(c->stmt, c->batch,
 	    "a shard's leader did not confirm the copied rows");
+}
+
+static struct err *
+write_target(struct gw_copier *c, struct sql_write *w, uint32_t n)
+{
+	return n ? write_error(
+		       c, c->target->ops->write(c->target, c->batch, w, n))
+		 : NULL;
 }
 
 static struct err *
@@ -281,6 +328,55 @@ add_entries(struct gw_copier *c, const struct sql_write *w, struct copied *row,
 	return NULL;
 }
 
+static struct err *
+take_result(struct gw_copier *c, const struct sql_write *w, struct copied *row,
+    struct sql_writes *entries, struct buf *packed)
+{
+	if (w->result != SQL_WRITE_DONE) {
+		if (w->table == c->to)
+			row->new_key = STR_NONE;
+		return duplicate(c, w, row);
+	}
+	if (w->table != c->to)
+		return NULL;
+	c->n_rows++;
+	return add_entries(c, w, row, entries, packed);
+}
+
+/* A plain row is decoded only for its entries, its checks or an error. */
+static struct err *
+write_plain(struct gw_copier *c, struct sql_writes *entries, struct buf *packed)
+{
+	const struct cl_table *t = c->to;
+	struct val *vals = NEW_N(c->batch, struct val, t->n_columns);
+	bool decodes =
+	    c->rewrite->open_checks || gw_converter_has_entries(c->converter);
+
+	gw_stmt_progress(c->stmt);
+	TRY(write_error(
+	    c, gw_batch_rows_write(c->stmt, c->batch, c->plain, c->n_plain)));
+	gw_stats_wrote(c->stmt->worker->stats, t->id, c->n_plain);
+	for (uint32_t i = 0; i < c->n_plain; i++) {
+		const struct gw_batch_row *x = &c->plain[i];
+		bool applied = x->state == GW_ROW_APPLIED;
+
+		if (applied && !decodes) {
+			c->n_rows++;
+			continue;
+		}
+		TRY(ex_table_read_stored(c->batch, t, x->pk, x->value,
+		    c->columns, t->n_columns, vals));
+		TRY(take_result(c,
+		    &(struct sql_write){.kind = SQL_INSERT,
+			.table = t,
+			.key = x->pk,
+			.vals = vals,
+			.result = applied ? SQL_WRITE_DONE : SQL_WRITE_EXISTS},
+		    c->plain_rows[i], entries, packed));
+	}
+	return NULL;
+}
+
 /* A batch has either rows or entries. */
 static struct err *
 write_batch(struct gw_copier *c)
@@ -289,22 +385,44 @@ write_batch(struct gw_copier *c)
 	struct buf packed;
 
 	buf_init(&packed, c->batch);
+	if (c->n_plain)
+		TRY(write_plain(c, &entries, &packed));
 	TRY(write_target(c, c->writes, c->n_writes));
-	for (uint32_t i = 0; i < c->n_writes; i++) {
-		const struct sql_write *w = &c->writes[i];
-
-		if (w->result != SQL_WRITE_DONE) {
-			if (w->table == c->to)
-				c->rows[i]->new_key = STR_NONE;
-			TRY(duplicate(c, w, c->rows[i]));
-		} else if (w->table == c->to) {
-			c->n_rows++;
-			TRY(add_entries(c, w, c->rows[i], &entries, &packed));
-		}
-	}
+	for (uint32_t i = 0; i < c->n_writes; i++)
+		TRY(take_result(
+		    c, &c->writes[i], c->rows[i], &entries, &packed));
 	reset_batch(c);
 	TRY(yield(c));
 	return arena_check(c->batch);
+}
+
+static bool
+is_plain(const struct gw_copier *c, const struct cl_table *t, struct str key,
+    struct str value)
+{
+	return t == c->to && value.len && value.len <= c->plain_max &&
+	       CL_KEY_PREFIX + key.len <= CL_KEY_MAX;
+}
+
+/* Nodes would accept a key twice in one proposal. Equal keys are neighbours. */
+static void
+add_plain(
+    struct gw_copier *c, struct copied *row, struct str key, struct str value)
+{
+	uint32_t n = c->n_plain++;
+	bool repeats = n && str_eq(c->plain[n - 1].pk, key);
+
+	c->plain =
+	    arena_more(c->batch, c->plain, n, &c->plain_cap, sizeof *c->plain);
+	c->plain_rows = arena_more(c->batch, c->plain_rows, n,
+	    &c->plain_rows_cap, sizeof(struct copied *));
+	c->plain_rows[n] = row;
+	c->plain[n] = (struct gw_batch_row){.table = c->to,
+	    .pk = arena_str(c->batch, key),
+	    .value = arena_str(c->batch, value),
+	    .cond = CL_COND_ABSENT,
+	    .state = repeats ? GW_ROW_FALSE : GW_ROW_PENDING};
+	sql_count_write(c->target, key.len + value.len);
 }
 
 static struct err *
@@ -346,7 +464,10 @@ write_sorted(struct gw_copier *c, struct gw_load_sort *sort)
 		TRY(gw_load_sort_next(sort, &key, &value, &o));
 		if (!key.p)
 			break;
-		TRY(add_insertion(c, &o, key, value));
+		if (is_plain(c, o.table, key, value))
+			add_plain(c, o.row, key, value);
+		else
+			TRY(add_insertion(c, &o, key, value));
 	} while (arena_bytes(c->batch) + c->batch_bytes <
 		 c->stmt->worker->conf->insert_batch);
 	TRY(write_batch(c));
@@ -416,6 +537,8 @@ add_row(struct gw_copier *c, const struct sql_row *old)
 		return tolerates(c) ? NULL : e;
 	row->record.stamp = old->stamp;
 	row->record.new_key = arena_str(c->window, key);
+	if (value.len <= c->plain_max && ex_has_level(CL_FEATURE_ROW_CHECKSUMS))
+		cl_row_sign(value);
 	if (value.len > SORTED_VALUE_MAX) {
 		value = arena_str(c->window, value);
 		o.large = arena_dup(c->window, &value, sizeof value);
@@ -448,7 +571,8 @@ gw_copy_row(struct gw_copier *c, const struct sql_row *old)
 	TRY(visit_row(c));
 	if (is_full(c))
 		return gw_copy_flush(c);
-	if (!gw_load_sort_is_full(c->new_rows))
+	if (c->sorts_all ? !gw_load_sort_lacks_room(c->new_rows)
+			 : !gw_load_sort_is_full(c->new_rows))
 		return yield(c);
 	TRY(write_rows(c));
 	return !gw_load_sort_count(c->entries) ||

@@ -44,12 +44,17 @@ struct gw_rewrite {
 	bool reshards;
 	enum gw_sharding sharding;
 	const struct gw_index_def *added; /* a new index, or NULL */
+	bool backfills;                   /* by gw_rewrite_backfills */
 
 	/* Set by gw_rewrite_create. */
 	uint32_t id; /* of the new table; 0: no row has to be copied */
 	struct str key_name;
 	struct gw_rewrite_index *indexes;
 	uint32_t n_indexes;
+	/* The definitions of the last indexes, which wait for the rows. Their
+	 * ids are 0 until they are created. */
+	struct cl_object *waiting;
+	uint32_t n_waiting, waiting_cap;
 	struct err *cascaded; /* a notice about dropped foreign keys */
 	bool sampled;
 	const struct str *sample; /* of the new primary keys, sorted */
@@ -84,6 +89,20 @@ struct err *gw_index_refresh(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, struct cl_index *x, bool required);
 bool gw_index_calls_routine(const struct cl_index *x);
 
+/* ---- rewrite_indexes.c ---- */
+
+/* Whether the table is large enough to build indexes after the copy. Yields. */
+bool gw_rewrite_backfills(struct gw_stmt *s, const struct gw_rewrite *r);
+/* Appends an index of the new table `t` to r->indexes, and creates it unless it
+ * waits. `o` has the old id. `changes`: the rewrite changes its inputs. */
+void gw_rewrite_add_index(struct gw_change *ch, struct gw_rewrite *r,
+    const struct cl_table *t, const struct cl_object *o, bool changes);
+/* Adds the waiting indexes to the change, for the nodes to build. */
+struct err *gw_rewrite_create_waiting(
+    struct gw_change *ch, struct gw_rewrite *r);
+/* After that change: waits until they are public. */
+struct err *gw_rewrite_await_indexes(struct gw_stmt *s, struct gw_rewrite *r);
+
 /* ---- rewrite_key.c ---- */
 
 /* Applies the requests about the key and distribute_by to `t`, whose columns
@@ -97,6 +116,10 @@ struct err *gw_rewrite_key(struct gw_change *ch, struct gw_rewrite *r,
  */
 struct err *gw_rewrite_shards(
     struct gw_change *ch, struct gw_rewrite *r, const struct cl_table *to);
+/* The same for the entry rows of one index. *bytes counts the change's lists.
+ */
+void gw_rewrite_index_shards(struct gw_change *ch, const struct cl_table *to,
+    const struct gw_rewrite_index *x, size_t *bytes);
 struct gw_everyone;
 /* Returns false unless all nodes have sent a reply of that kind. Yields. */
 bool gw_rewrite_ask_all(struct gw_stmt *s, struct arena *a,
@@ -120,6 +143,10 @@ struct gw_converter;
 struct err *gw_converter_new(const struct gw_rewrite *r, struct arena *a,
     const struct sql_env *env, struct sql_source *target,
     struct gw_converter **out);
+/* Takes the new table and its indexes from the present catalog of its `env`. */
+struct err *gw_converter_reopen(struct gw_converter *c, struct arena *a);
+/* Whether the new table has an index with entry rows. */
+bool gw_converter_has_entries(const struct gw_converter *c);
 /* The request that reads all that the conversion needs of an old row. */
 struct sql_scan_req gw_converter_request(const struct gw_converter *c);
 /* Encodes the conversion for nodes. Returns false if it needs a gateway. */
@@ -152,6 +179,8 @@ struct gw_copier;
 struct err *gw_copier_new(struct gw_task *task, const struct gw_rewrite *r,
     const struct sql_env *env, struct sql_source *source,
     struct gw_copier **out);
+/* As gw_converter_reopen. No row may be waiting for gw_copy_flush. */
+struct err *gw_copier_reopen(struct gw_copier *c);
 /* Copies all rows of a table that has no writers. */
 struct err *gw_copy_all(struct gw_copier *c);
 /* Copies rows while others write, and logs the version of each.  A row that
@@ -170,6 +199,8 @@ void gw_copier_tolerate(struct gw_copier *c,
     void (*missing)(void *arg, struct str key, struct str new_key), void *arg);
 /* Whether copying pauses while the nodes have clients. */
 void gw_copier_yield(struct gw_copier *c, bool yields);
+/* From now on the copier writes rows only when it lacks room to sort more. */
+void gw_copier_sort_all(struct gw_copier *c);
 /* Copies a row, by gw_copy_flush at the latest. */
 struct err *gw_copy_row(struct gw_copier *c, const struct sql_row *old);
 struct err *gw_copy_flush(struct gw_copier *c);

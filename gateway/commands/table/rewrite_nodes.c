@@ -42,7 +42,7 @@ struct gw_node_copy {
 	struct arena *missing_arena;
 	struct map *missing;       /* by primary key */
 	uint64_t copied, presumed; /* by the nodes */
-	uint64_t pass_us;          /* the duration of the last pass */
+	uint64_t begun_us;         /* of the last pass */
 
 	struct str keys[GW_REWRITE_LOOKUP];
 	struct sql_row rows[GW_REWRITE_LOOKUP];
@@ -261,8 +261,12 @@ copy_pages(struct gw_node_copy *c, const struct gw_node_copy_def *def)
 	return gw_copy_flush(c->copier);
 }
 
+typedef struct err *row_taker(
+    struct gw_node_copy *c, const struct sql_row *row, void *arg);
+
 static struct err *
-store_keys(struct gw_node_copy *c, struct sql_scan *scan, struct sql_store *to)
+take_rows(
+    struct gw_node_copy *c, struct sql_scan *scan, row_taker *take, void *arg)
 {
 	for (;;) {
 		struct sql_row row;
@@ -273,31 +277,36 @@ store_keys(struct gw_node_copy *c, struct sql_scan *scan, struct sql_store *to)
 		TRY(c->source->ops->scan_next(scan, c->scratch, &row, &more));
 		if (!more)
 			return NULL;
-		TRY(sql_store_add_bytes(to, row.key));
+		TRY(take(c, &row, arg));
 	}
 }
 
-/* The conversion may run SQL with the statement's own snapshot. So no row is
- * converted while this scan is open. */
 static struct err *
-list_keys(struct gw_node_copy *c, struct sql_store *keys)
+scan_snapshot(struct gw_node_copy *c, struct sql_scan_req what, row_taker *take,
+    void *arg)
 {
-	struct sql_scan_req all = {.table = c->request.table, .ordered = true};
 	struct gw_snapshot *own = c->stmt->snapshot;
 	struct sql_scan *scan;
 	struct err *e;
 
-	all.in_snapshot = true;
+	what.in_snapshot = true;
 	c->stmt->snapshot = c->snapshot;
 	gw_stmt_progress(c->stmt);
 	if (!(e = c->source->ops->scan_open(
-		  c->source, c->arena, &all, &scan))) {
-		if ((e = store_keys(c, scan, keys)))
+		  c->source, c->arena, &what, &scan))) {
+		if ((e = take_rows(c, scan, take, arg)))
 			e = err_copy(c->arena, e);
 		c->source->ops->scan_close(scan);
 	}
 	c->stmt->snapshot = own;
 	return e;
+}
+
+static struct err *
+store_key(struct gw_node_copy *c, const struct sql_row *row, void *keys)
+{
+	(void)c;
+	return sql_store_add_bytes(keys, row->key);
 }
 
 static struct err *
@@ -307,19 +316,46 @@ copy_counted(struct gw_node_copy *c)
 	return copy_batch(c);
 }
 
-/* In key order, since a sequence may number the rows. */
+/* The conversion may run SQL with the statement's own snapshot. So no row is
+ * converted while the scan is open. It goes in key order, since a sequence may
+ * number the rows. */
 static struct err *
-copy_keys(struct gw_node_copy *c)
+copy_by_keys(struct gw_node_copy *c)
 {
+	const struct sql_scan_req all = {
+	    .table = c->request.table, .ordered = true};
 	struct sql_store *keys = sql_store_new(c->temp, c->arena, 1);
 
-	c->task->info.phase = STR("copying rows at the gateway");
-	TRY(list_keys(c, keys));
-	gw_copier_yield(c->copier, true);
+	TRY(scan_snapshot(c, all, store_key, keys));
 	TRY(each_batch(c, keys, copy_counted));
+	sql_store_free(keys);
+	return NULL;
+}
+
+/* The copier's writes do not belong to the snapshot. */
+static struct err *
+copy_scanned(struct gw_node_copy *c, const struct sql_row *row, void *own)
+{
+	struct err *e;
+
+	c->stmt->snapshot = own;
+	e = gw_copy_row(c->copier, row);
+	c->stmt->snapshot = c->snapshot;
+	c->task->info.rows++;
+	return e;
+}
+
+/* A conversion that nodes could do runs no SQL. */
+static struct err *
+copy_at_gateway(struct gw_node_copy *c)
+{
+	c->task->info.phase = STR("copying rows at the gateway");
+	gw_copier_yield(c->copier, true);
+	TRY(c->at_gateway ? copy_by_keys(c)
+			  : scan_snapshot(c, c->request, copy_scanned,
+				c->stmt->snapshot));
 	TRY(gw_copy_flush(c->copier));
 	gw_copier_yield(c->copier, false);
-	sql_store_free(keys);
 	return NULL;
 }
 
@@ -343,12 +379,12 @@ gw_node_copy_run(struct gw_task *task, struct gw_copier *copier,
 	c->table = (struct gw_raw_table){
 	    c->request.table->id, c->request.table->placement};
 	c->at_gateway = !def->conversion.len;
-	c->pass_us = now_us(c);
+	c->begun_us = now_us(c);
 	reset_missing(c, def->online);
 	TRY(mutate("rewrite_holds_late") ? take_snapshot(c, &c->snapshot)
 					 : take_first_snapshot(c));
-	TRY(c->at_gateway || def->sorts ? copy_keys(c) : copy_pages(c, def));
-	c->pass_us = now_us(c) - c->pass_us;
+	TRY(c->at_gateway || def->sorts ? copy_at_gateway(c)
+					: copy_pages(c, def));
 	return check_presumed(c, def->to);
 }
 
@@ -490,15 +526,14 @@ catch_up(struct gw_node_copy *c, bool last)
 struct err *
 gw_node_copy_approach(struct gw_node_copy *c)
 {
-	uint64_t before_us = UINT64_MAX;
+	uint64_t before_us = UINT64_MAX, pass_us = now_us(c) - c->begun_us;
 
 	c->task->info.phase = STR("catching up");
-	while (c->pass_us > SHORT_PASS_US && c->pass_us < before_us / 4 * 3) {
-		uint64_t begun_us = now_us(c);
-
-		before_us = c->pass_us;
+	while (pass_us > SHORT_PASS_US && pass_us < before_us / 4 * 3) {
+		before_us = pass_us;
+		c->begun_us = now_us(c);
 		TRY(catch_up(c, false));
-		c->pass_us = now_us(c) - begun_us;
+		pass_us = now_us(c) - c->begun_us;
 	}
 	return NULL;
 }

@@ -115,6 +115,22 @@ gw_converter_new(const struct gw_rewrite *r, struct arena *a,
 	    a, env, gw_rewrite_typed(a, r, to), &c->computed_indexes);
 }
 
+struct err *
+gw_converter_reopen(struct gw_converter *c, struct arena *a)
+{
+	return ex_converter_open(
+	    a, c->env->catalog, c->env->ex, &c->def, &c->core);
+}
+
+bool
+gw_converter_has_entries(const struct gw_converter *c)
+{
+	for (uint32_t i = 0; i < c->core.n_indexes; i++)
+		if (ex_index_definition(c->core.indexes[i])->entries)
+			return true;
+	return false;
+}
+
 struct sql_scan_req
 gw_converter_request(const struct gw_converter *c)
 {

@@ -1,6 +1,6 @@
-/* Predicts whether a copy at the nodes would miss their caches. They sort only
- * the rows of one page, so each scattered key would then cost a page on disk.
- */
+/* Predicts whether a copy at the nodes would scatter its keys. They sort only
+ * the rows of one page, so the engine could not pack the rows, and beyond the
+ * cache each key would cost a page on disk. */
 #include <stdlib.h>
 
 #include "base/order.h"
@@ -17,6 +17,10 @@
 #define ROW_BYTES   32u /* in the cache, besides key and value */
 /* The old table and the Raft log pass through the cache too. */
 #define CACHE_SHARE 2u
+/* A gateway keeps pace with the nodes unless each has so small a share of the
+ * rows. Until then it sorts all but so few scattered bytes. */
+#define WIDE_SPREAD 3u
+#define FEW_BYTES   (2u << 20)
 
 /* The sampled keys of the new table, or those of one table of entries. */
 struct keys {
@@ -30,7 +34,6 @@ struct sample {
 	struct gw_converter *converter;
 	const struct cl_table *to;
 	struct map *tables; /* of struct keys */
-	uint64_t old_key_bytes;
 };
 
 static void
@@ -64,7 +67,6 @@ add_row(struct sample *s, struct arena *a, struct sql_source *source,
 	struct str value;
 	bool found;
 
-	s->old_key_bytes += sizeof(uint32_t) + key.len;
 	TRY(source->ops->get(source, a, &what, &key, 1, &row, &found));
 	if (!found)
 		return NULL;
@@ -147,8 +149,7 @@ survey(struct gw_stmt *s, struct arena *a, struct cl_table_count *most,
 }
 
 /* One gateway takes over from many nodes, so the threshold rises with the
- * spread of the table. The gateway also needs room for a list of the old keys.
- */
+ * spread of the table. */
 static bool
 scatters(struct sample *s, struct gw_task *task, uint32_t table)
 {
@@ -163,20 +164,11 @@ scatters(struct sample *s, struct gw_task *task, uint32_t table)
 	if (rows < most.rows)
 		rows = most.rows;
 	fits = cache / CACHE_SHARE * (rows / most.rows);
+	if (rows / most.rows < WIDE_SPREAD && fits > FEW_BYTES &&
+	    gw_has_level(stmt, CL_FEATURE_SORTED_BUILDS))
+		fits = FEW_BYTES;
 	return most.bytes + most.rows * ROW_BYTES > fits &&
-	       scattered_bytes(s, stmt) * most.rows > fits &&
-	       s->old_key_bytes / SAMPLE_ROWS * rows <= room;
-}
-
-static bool
-has_entry_rows(const struct cl_catalog *c, const struct cl_table *t)
-{
-	const struct cl_index *x;
-
-	for (size_t at = 0; (x = cl_index_each(c, t->id, &at));)
-		if (x->entries)
-			return true;
-	return false;
+	       scattered_bytes(s, stmt) * most.rows > fits;
 }
 
 bool
@@ -190,7 +182,8 @@ gw_rewrite_scatters(struct gw_task *task, const struct gw_rewrite *r,
 
 	if (task->info.rows_total < ROWS_MIN ||
 	    !gw_has_level(task->stmt, CL_FEATURE_CACHE_PAGE) ||
-	    (gw_rewrite_keeps_keys(r, s.to) && !has_entry_rows(c, s.to)))
+	    (gw_rewrite_keeps_keys(r, s.to) &&
+		!gw_converter_has_entries(converter)))
 		return false;
 	s.arena = arena_new(r->arena, "sample");
 	s.tables = map_new(s.arena);

@@ -254,6 +254,19 @@ spread_converted(
 	add_list(ch, r, &like, to->id, &bytes);
 }
 
+void
+gw_rewrite_index_shards(struct gw_change *ch, const struct cl_table *to,
+    const struct gw_rewrite_index *x, size_t *bytes)
+{
+	const struct cl_shards *m = cl_shards_of(ch->catalog, x->old);
+
+	if (!x->id || !to->ordered || m->n == 1 ||
+	    m->placement != to->placement)
+		return;
+	cl_ddl_require(ch->ddl, CL_PLACEMENT, to->placement);
+	add_list(ch, NULL, m, x->id, bytes);
+}
+
 struct err *
 gw_rewrite_shards(
     struct gw_change *ch, struct gw_rewrite *r, const struct cl_table *to)
@@ -275,10 +288,7 @@ gw_rewrite_shards(
 	cl_ddl_require(ch->ddl, CL_PLACEMENT, to->placement);
 	if (same || r->n_sample)
 		add_list(ch, same ? NULL : r, m, to->id, &bytes);
-	for (uint32_t i = 0; i < r->n_indexes; i++) {
-		m = cl_shards_of(ch->catalog, r->indexes[i].old);
-		if (m->n > 1 && m->placement == to->placement)
-			add_list(ch, NULL, m, r->indexes[i].id, &bytes);
-	}
+	for (uint32_t i = 0; i < r->n_indexes; i++)
+		gw_rewrite_index_shards(ch, to, &r->indexes[i], &bytes);
 	return NULL;
 }

@@ -2,6 +2,7 @@
 
 #include "expr/index_libraries.h"
 #include "storage/rows/folded.h"
+#include "storage/rows/index_defer.h"
 #include "storage/rows/index_terms.h"
 #include "storage/runtime/catalog.h"
 
@@ -77,7 +78,7 @@ check_record(
 	const struct cl_placement *p;
 	const struct cl_table *t;
 
-	if (!x || x->state != CL_INDEX_PUBLIC ||
+	if (!x || x->state != CL_INDEX_PUBLIC || st_index_is_deferred(&r) ||
 	    (r.state == ST_INDEX_WHOLE && !x->term_libraries.len))
 		return;
 	t = cl_catalog_table(j->catalog, x->table);

@@ -107,4 +107,28 @@ def a_build_outlives_its_gateway():
     cluster.gateways[1].start()
 
 
+@claim
+def a_unique_index_is_built_once_if_each_row_has_a_value():
+    def has_folded(node):
+        return any(" event=folded " in x and '"once_u"' in x
+                   for x in c.log_lines(node.name + ".log"))
+
+    with Cluster(nodes=3, gateways=1, groups=1, sharding="range") as c:
+        c.wait_works()
+        c.query("create extension amcheck; "
+                "create table once (id text primary key, u text, v int)")
+        c.query("insert into once select g, md5(g::text), nullif(g, 7) "
+                "from generate_series(1, 20000) g")
+        c.query("create unique index once_u on once (u)")
+        c.query("create unique index once_v on once (v)")
+        wait_for(lambda: all(map(has_folded, c.nodes)), 30, "each node folds the index")
+        c.query("select bt_index_check('once_u', true), bt_index_check('once_v', true)")
+        equal(c.query("set enable_seqscan = off; "
+                      "select id from once order by v desc limit 1"), [("7",)])
+        # The limit of an index key counts the primary key, which an entry row's key lacks.
+        c.query("drop index once_u")
+        c.query("insert into once values (repeat('k', 200), repeat('u', 8000))")
+        equal(c.refusal("create unique index on once (u)").pgcode, "54000")
+
+
 main(before)

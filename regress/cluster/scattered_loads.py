@@ -193,11 +193,15 @@ def a_large_rewrite_builds_its_indexes_after_the_copy() -> None:
                     "alter table t alter n type bigint; commit",
                     "alter table t drop constraint t_pkey"):
             rewrite = pool.submit(cur.execute, sql)
-            while not rewrite.done():
+            # One write in each phase, since constant ones would pause the copy.
+            for phase in "copying%", "building%":
+                wait_for(lambda: rewrite.done() or c.query(
+                    "select from skaidb.jobs where phase like %s", (phase,)),
+                    120, "the phase begins")
                 added += 1
                 c.query("insert into t values (-%(n)s, gen_random_uuid(), %(n)s, 5,"
-                        " '{9}'); update t set u = md5(u), v = 5 where u = md5(%(u)s)",
-                        {"n": added, "u": f"{added * 100 + 5}u"})
+                        " '{9}'); update t set u = md5(u) where u = md5(%(u)s)",
+                        {"n": added, "u": f"{added * 100}u"})
             rewrite.result()
             equal([row[::2] for row in c.query(DEFINITIONS)],
                   [row[::2] for row in definitions])

@@ -9,6 +9,7 @@
 #include "base/order.h"
 #include "cluster/key.h"
 #include "cluster/locks.h"
+#include "storage/state/lock_range.h"
 
 #define BUCKETS_MIN 16u
 #define LOOK_MAX    100000u /* wants, by who lists them */
@@ -381,15 +382,28 @@ list_wants(struct st_locks *l)
 	}
 }
 
-/* Whether there are only runs and unlisted requests of req's transaction. */
 static bool
-is_alone(const struct st_locks *l, const struct st_lock_req *req)
+are_disjoint(const struct st_lock_want *x, const struct st_lock_want *y)
+{
+	return x && y &&
+	       (cl_key_cmp(x[1].key, y[0].key) < 0 ||
+		   cl_key_cmp(y[1].key, x[0].key) < 0);
+}
+
+/* Whether there are only runs and unlisted requests of req's transaction, and
+ * unlisted requests outside its bounds. Those keep their bounds in `wants`. */
+static bool
+is_alone(const struct st_locks *l, const struct st_lock_req *req,
+    const struct st_lock_want *bounds)
 {
 	uint32_t own = l->runs.n;
 
 	LIST_FOREACH(at, &l->unlisted)
 	{
-		own += same_txn(LIST_ENTRY(at, struct st_lock_req, wait), req);
+		const struct st_lock_req *r =
+		    LIST_ENTRY(at, struct st_lock_req, wait);
+
+		own += same_txn(r, req) || are_disjoint(r->wants, bounds);
 	}
 	if (own != l->n_wants || !list_empty(&l->sets))
 		return false;
@@ -400,19 +414,26 @@ is_alone(const struct st_locks *l, const struct st_lock_req *req)
 }
 
 bool
-st_locks_acquire_unlisted(struct st_locks *l, struct st_lock_req *req,
-    void (*list)(struct st_lock_req *req))
+st_locks_acquire_range(struct st_locks *l, struct st_lock_req *req,
+    void (*list)(struct st_lock_req *req), struct st_lock_want *bounds)
 {
 	ASSERT(!req->queued);
-	if (!is_alone(l, req))
+	if (!is_alone(l, req, bounds))
 		return false;
-	st_lock_req_init(req, NULL, 0);
+	st_lock_req_init(req, bounds, 0);
 	req->list = list;
 	req->queued = true;
 	list_push(&l->unlisted, &req->wait);
 	l->n_wants++;
 	l->n_reqs++;
 	return true;
+}
+
+bool
+st_locks_acquire_unlisted(struct st_locks *l, struct st_lock_req *req,
+    void (*list)(struct st_lock_req *req))
+{
+	return st_locks_acquire_range(l, req, list, NULL);
 }
 
 bool

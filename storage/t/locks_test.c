@@ -5,6 +5,7 @@
 
 #include "cluster/locks.h"
 #include "regress/lib/cu.h"
+#include "storage/state/lock_range.h"
 
 static int granted;
 
@@ -99,6 +100,37 @@ static void
 list_ev(struct st_lock_req *req)
 {
 	st_lock_req_init(req, req->owner, 1);
+}
+
+static void
+disjoint_ranges_stay_unlisted(void)
+{
+	struct arena *a = arena_new(NULL, "locks");
+	struct st_lock_want w[2] = {{.key = STR("d"), .lock = CL_ROW_UPDATE},
+	    {.key = STR("m"), .lock = CL_ROW_UPDATE}};
+	struct st_lock_want low[2] = {{.key = STR("c")}, {.key = STR("f")}};
+	struct st_lock_want high[2] = {{.key = STR("k")}, {.key = STR("p")}};
+	struct st_lock_want touching[2] = {
+	    {.key = STR("f")}, {.key = STR("g")}};
+	struct st_lock_req r[3] = {{.owner = &w[0]}, {.owner = &w[1]}};
+	struct st_locks l;
+
+	st_locks_init(&l, a);
+	CHECK(st_locks_acquire_range(&l, &r[1], list_ev, high));
+	CHECK(st_locks_acquire_range(&l, &r[0], list_ev, low));
+	CHECK(!st_locks_acquire_range(&l, &r[2], list_ev, touching));
+	touching[0].key = STR("g");
+	touching[1].key = STR("k");
+	CHECK(!st_locks_acquire_range(&l, &r[2], list_ev, touching));
+	CHECK(!st_locks_acquire_unlisted(&l, &r[2], list_ev));
+	CHECK(r[0].n == 0 && r[1].n == 0);
+
+	CHECK(!take(&l, a, &r[2], "dem", ""));
+	CHECK(r[2].n_blocked == 2);
+	for (int i = 0; i < 3; i++)
+		st_locks_release(&l, &r[i]);
+	CHECK(l.n_wants == 0 && l.n_reqs == 0);
+	arena_free(a);
 }
 
 static void
@@ -738,6 +770,7 @@ CU_MAIN("locks",
 	the_order_of_a_queue_makes_no_deadlock},
     {"unlisted_request_is_listed_when_another_asks",
 	unlisted_request_is_listed_when_another_asks},
+    {"disjoint_ranges_stay_unlisted", disjoint_ranges_stay_unlisted},
     {"one_key_twice_is_one_lock_the_stronger_one",
 	one_key_twice_is_one_lock_the_stronger_one},
     {"who_relies_on_a_key_waits_for_no_change_of_the_rest",

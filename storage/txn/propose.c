@@ -22,6 +22,7 @@
 #include "storage/serving/entry_fence.h"
 #include "storage/serving/lost_rows.h"
 #include "storage/serving/ownership.h"
+#include "storage/state/lock_range.h"
 #include "storage/txn/announce.h"
 #include "storage/txn/blind.h"
 #include "storage/txn/drain.h"
@@ -46,6 +47,8 @@
 #define SESSION_WAIT_US 50000u /* for a row lock */
 /* More preconditions are not checked on the loop. */
 #define INLINE_CONDS 1024u
+/* So many writes are worth finding the range of their keys. */
+#define RANGE_WRITES 64u
 
 void
 st_prop_refuse(struct st_prop *p, enum cl_refusal why)
@@ -471,6 +474,35 @@ list_wants_ev(struct st_lock_req *req)
 	st_lock_req_init(req, wants, wants_of(m, wants));
 }
 
+static void
+widen(struct st_lock_want *bounds, struct str key)
+{
+	if (cl_key_cmp(key, bounds[1].key) > 0)
+		bounds[1].key = key;
+	else if (cl_key_cmp(key, bounds[0].key) < 0)
+		bounds[0].key = key;
+}
+
+static bool
+lock_unlisted(struct st_prop *p)
+{
+	const struct cl_propose *m = p->m;
+	struct st_locks *l = &p->group->locks;
+	struct st_lock_want *bounds;
+
+	if (m->n_writes < RANGE_WRITES)
+		return m->n_writes > 1 &&
+		       st_locks_acquire_unlisted(l, &p->locks, list_wants_ev);
+	bounds = NEW_N(p->arena, struct st_lock_want, 2);
+	bounds[0].key = bounds[1].key = m->writes->key;
+	for (uint32_t i = 0; i < m->n_writes; i++)
+		widen(bounds, m->writes[i].key);
+	for (uint32_t i = 0; i < m->n_conds; i++)
+		if (m->conds[i].kind != CL_COND_SCHEMA)
+			widen(bounds, m->conds[i].key);
+	return st_locks_acquire_range(l, &p->locks, list_wants_ev, bounds);
+}
+
 static enum st_locked
 lock_keys(struct st_prop *p)
 {
@@ -482,8 +514,7 @@ lock_keys(struct st_prop *p)
 	p->locks.owner = p;
 	p->locks.age = p->age;
 	p->locks.txn = p->txn;
-	if (p->m->n_writes > 1 && st_locks_acquire_unlisted(&p->group->locks,
-				      &p->locks, list_wants_ev))
+	if (lock_unlisted(p))
 		return ST_LOCKS_GRANTED;
 	list_wants_ev(&p->locks);
 	if (p->age)

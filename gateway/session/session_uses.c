@@ -2,8 +2,10 @@
 
 #include "base/mutate.h"
 #include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "cluster/publication.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
@@ -578,9 +580,41 @@ gw_portal_meet_parent_hold(struct gw_portal *p, const struct cl_table *t)
 	return gw_view_may_write(&p->stmt, p->arena, t);
 }
 
+/* Whether an uncommitted TRUNCATE, and no rewrite, gives the table a new id. */
+static bool
+is_being_truncated(const struct gw_session *s, const struct cl_table *t)
+{
+	const struct cl_catalog *c = gw_catalog_now(s->w->catalog);
+	const struct cl_object *o;
+	bool any = false;
+
+	for (size_t at = 0;
+	     (o = cl_linked(c, CL_LINK_OID, cl_table_oid(t), &at));) {
+		if (o->kind != CL_TABLE || o->id == t->id)
+			continue;
+		if (!cl_table_was_truncated(&o->u.table))
+			return false;
+		any = true;
+	}
+	return any;
+}
+
+/* A block that had a snapshot before this statement could lose the table by
+ * waiting. After TRUNCATE it finds the table empty instead, as in PostgreSQL.
+ */
+static bool
+can_await_hold(
+    struct gw_session *s, const struct cl_table *t, bool had_snapshot)
+{
+	if (waits_early(s))
+		return true;
+	return can_restart(s) &&
+	       (!had_snapshot ||
+		   (!needs_unread(s) && is_being_truncated(s, t)));
+}
+
 /* A write that finds no row to change meets no hold. Its block would then use
- * the table both before and after an exclusive statement. One that had a
- * snapshot before this statement could lose the table by waiting. */
+ * the table both before and after an exclusive statement. */
 static struct err *
 meet_exclusive_hold(
     struct gw_portal *p, const struct cl_table *t, bool had_snapshot)
@@ -589,7 +623,7 @@ meet_exclusive_hold(
 	uint32_t oid = cl_table_oid(t);
 
 	return s->txn != GW_TXN_IDLE && reads_strictly(s) &&
-		       (waits_early(s) || (!had_snapshot && can_restart(s))) &&
+		       can_await_hold(s, t, had_snapshot) &&
 		       gw_gates_keep(s->relations, oid,
 			   GW_TO_READ_DEFINITION | GW_TO_READ_STRICTLY) &&
 		       !gw_uses_earlier(&p->stmt, oid)

@@ -11,6 +11,8 @@
 #include "gateway/lock/uses.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
+#include "sql/bind/compatibility.h"
+#include "sql/constraint/deferred.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_period.h"
@@ -96,6 +98,22 @@ note_off(struct gw_row_change *c, const struct cl_foreign *def)
 		c->keys_off = (uint16_t)set;
 }
 
+/* Whether only a later run of the deferred checks searches for the children.
+ * That run meets the parent's hold (session/txn/txn_deferred.c). A program of
+ * release 0.5.0 waits before it locks more rows, and so cannot deadlock there.
+ */
+static bool
+searches_later(
+    struct arena *a, const struct sql_env *env, const struct cl_foreign *def)
+{
+	return def->deferrable && def->on_delete == CL_NO_ACTION &&
+	       def->on_update == CL_NO_ACTION &&
+	       sql_deferred_waits(env->deferred, cl_foreign_oid(def),
+		   def->initially_deferred) &&
+	       !sql_deferred_is_running(env->deferred) &&
+	       !sql_written_for(a, env, SQL_RELEASE_11);
+}
+
 struct err *
 gw_fence_mark_parent(struct gw_stmt *s, struct arena *a,
     const struct sql_env *env, const struct cl_table *t,
@@ -110,7 +128,7 @@ gw_fence_mark_parent(struct gw_stmt *s, struct arena *a,
 	for (size_t at = 0; (def = cl_foreign_to_rows(env->catalog, id, &at));)
 		if (def->parent_disabled)
 			note_off(c, def);
-		else
+		else if (!searches_later(a, env, def))
 			referenced |= cl_foreign_key_in(
 					  env->catalog, def, parent) == t->id;
 	if (!referenced || c->unfenced)

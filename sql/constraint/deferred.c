@@ -81,13 +81,16 @@ sql_deferred_restrict(struct sql_deferred *d, bool restricted)
 	d->restricted = restricted;
 }
 
-bool
-sql_deferred_running(struct sql_deferred *d, bool running)
+void
+sql_deferred_set_running(struct sql_deferred *d, bool running)
 {
-	bool was = d->running;
-
 	d->running = running;
-	return was;
+}
+
+bool
+sql_deferred_is_running(const struct sql_deferred *d)
+{
+	return d->running;
 }
 
 /* ---- modes ---- */

@@ -59,8 +59,9 @@ struct err *sql_deferred_set(
 uint64_t sql_deferred_mark(const struct sql_deferred *d);
 void sql_deferred_cut(struct sql_deferred *d, uint64_t mark);
 
-/* Marks the queue as being run, or no longer. Returns the previous state. */
-bool sql_deferred_running(struct sql_deferred *d, bool running);
+/* Marks the queue as being run, or no longer. */
+void sql_deferred_set_running(struct sql_deferred *d, bool running);
+bool sql_deferred_is_running(const struct sql_deferred *d);
 
 /* Reads the checks that are not done, oldest first. */
 struct sql_deferred_reader {

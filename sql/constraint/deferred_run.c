@@ -313,10 +313,11 @@ sql_deferred_run(struct sql_deferred *d, struct arena *a,
 	struct group *g;
 	struct err *e;
 
-	if (sql_deferred_running(d, true))
+	if (sql_deferred_is_running(d))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "SET CONSTRAINTS ... IMMEDIATE is not supported in a "
 		    "deferred trigger");
+	sql_deferred_set_running(d, true);
 	own = arena_new(a, "deferred checks");
 	g = NEW(own, struct group);
 	g->arena = arena_new(own, "window");
@@ -324,7 +325,7 @@ sql_deferred_run(struct sql_deferred *d, struct arena *a,
 	g->src = src;
 	sql_deferred_read(&r, own, d);
 	e = run_all(&r, NEW(own, struct window), g, constraint);
-	(void)sql_deferred_running(d, false);
+	sql_deferred_set_running(d, false);
 	if (e)
 		e = err_copy(a, e);
 	arena_free(own);

@@ -2,6 +2,7 @@
 
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "gateway/lock/uses.h"
 #include "gateway/session/identity.h"
 #include "gateway/session/internal.h"
 #include "gateway/session/session_int.h"
@@ -26,11 +27,56 @@ gw_deferred_of(struct gw_session *s)
 	return s->deferred;
 }
 
+/* Waits until no other transaction is replacing a child table of this parent,
+ * and notes the removal of its keys, for which later such changes wait. */
+static struct err *
+note_removal(struct gw_session *s, struct gw_portal *p, uint32_t oid)
+{
+	for (;;) {
+		const struct cl_table *t;
+
+		if (gw_gates_stop(s->relations, oid, GW_TO_WRITE))
+			TRY(gw_gates_await(s->relations, &p->stmt, p->arena,
+			    oid, GW_TO_WRITE));
+		t = cl_table_by_oid(gw_txn_catalog(s), oid);
+		if (!t)
+			return NULL;
+		if (!gw_view_bars_removal(p->stmt.view, s->w, t->id) ||
+		    gw_view_holder(p->stmt.view, s->w, p->arena, t->id))
+			return gw_uses_reach_write(&p->stmt, p->arena, t, true);
+		TRY(gw_pending_await(&p->stmt, p->arena,
+		    cl_blocker_at(gw_catalog_now(s->w->catalog), t->id)));
+	}
+}
+
+/* A statement has left this to the deferred search for children (txn/fence.c).
+ * A child table may have been replaced since. */
+static struct err *
+note_removals(struct gw_session *s, struct gw_portal *p, uint32_t constraint)
+{
+	struct sql_deferred_reader r;
+	struct sql_deferred_check c;
+	uint32_t last = 0;
+
+	if (sql_written_for(p->arena, &p->env, SQL_RELEASE_11))
+		return NULL;
+	sql_deferred_read(&r, p->arena, s->deferred);
+	while (sql_deferred_next(&r, &c))
+		if (c.kind == SQL_CHECK_CHILDREN && c.table != last &&
+		    (!constraint || c.constraint == constraint))
+			TRY(note_removal(s, p, last = c.table));
+	if (last)
+		p->stmt.catalog = p->env.catalog =
+		    gw_catalog_retain(gw_txn_catalog(s), p->arena);
+	return NULL;
+}
+
 /* The checks name their constraints by OID. So if a parent is replaced, they
  * wait for that change, and run again with the new catalog. */
 static struct err *
 run_checks(struct gw_session *s, struct gw_portal *p, uint32_t constraint)
 {
+	TRY(note_removals(s, p, constraint));
 	for (unsigned tries = 1;; tries++) {
 		struct sql_source *src = gw_txn_source(s, p, true);
 		struct gw_txn_mark mark = gw_txn_mark(s);

@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "cluster/catalog_codec.h"
 #include "cluster/catalog_link.h"
+#include "cluster/key_name.h"
 
 #define FORMAT 1u
 
@@ -243,7 +244,8 @@ cl_blocker_is_lifted(const struct cl_catalog *c, struct cl_blocker b)
 /* A container has its name before its contents, and is dropped after them.
  * Writers return to a table with its release, so its foreign keys, indexes and
  * sequences are final by then. A relation is dropped after its replacement has
- * the name, so that a running statement finds one of the two. */
+ * the name, so that a running statement finds one of the two. A primary key
+ * gets its name after its table has its definition. */
 uint32_t
 cl_hold_step(const struct cl_hold *h)
 {
@@ -257,7 +259,7 @@ cl_hold_step(const struct cl_hold *h)
 	case CL_FOREIGN:
 		return 3;
 	case CL_INDEX:
-		return 4;
+		return cl_key_name_read(h, &(struct cl_key_name){0}) ? 8 : 4;
 	case CL_TABLE:
 		return h->dropped ? 8 : 7;
 	default:
@@ -327,6 +329,7 @@ cl_hold_image(struct arena *a, const struct cl_catalog *c,
 		o->u.table.version = stored->u.table.version;
 		/* A node may still know a column that was rolled back. */
 		o->u.table.next_column = stored->u.table.next_column;
+		cl_key_name_follow(a, c, h, &o->u.table);
 	} else if (h->kind == CL_INDEX) {
 		o->u.index.state = stored->u.index.state;
 		o->u.index.failure = stored->u.index.failure;
@@ -400,6 +403,34 @@ shown(const struct deriving *d, enum cl_kind kind, uint32_t id)
 	return h.created ? NULL : cl_find(c, kind, id);
 }
 
+/* Applies the name hold that the view shows, if the table has one. */
+static const struct cl_object *
+with_key_name(const struct deriving *d, const struct cl_object *table)
+{
+	const struct cl_object *record;
+	struct cl_object *o;
+	struct cl_key_name k;
+	struct cl_hold h;
+
+	for (size_t at = 0; (record = cl_each(d->stored, CL_PENDING, &at));) {
+		bool published = publication(d->stored, record->id) != NULL;
+
+		if ((!published && record->id != d->txn) ||
+		    !cl_key_name_find(
+			d->arena, d->stored, record->id, table->id, &h) ||
+		    !cl_key_name_read(&h, &k))
+			continue;
+		o = arena_dup(d->arena, table, sizeof *o);
+		cl_key_name_set(&o->u.table, k.name);
+		if (published && o->stamp < record->stamp) {
+			o->stamp = record->stamp;
+			o->version = record->version;
+		}
+		return o;
+	}
+	return table;
+}
+
 static void
 derive(struct deriving *d, enum cl_kind kind, uint32_t id)
 {
@@ -413,6 +444,8 @@ derive(struct deriving *d, enum cl_kind kind, uint32_t id)
 		return;
 	map_put(d->seen, MAP_KEY(&key), d);
 	o = shown(d, kind, id);
+	if (o && kind == CL_TABLE)
+		o = with_key_name(d, o);
 	if (o == cl_find(d->base, kind, id))
 		return;
 	d->changed = arena_more(d->arena, d->changed, d->n, &d->cap,
@@ -421,12 +454,23 @@ derive(struct deriving *d, enum cl_kind kind, uint32_t id)
 }
 
 static void
+derive_hold(struct deriving *d, const struct cl_hold *h)
+{
+	struct cl_key_name k;
+
+	if (cl_key_name_read(h, &k))
+		derive(d, CL_TABLE, k.table);
+	else
+		derive(d, h->kind, h->id);
+}
+
+static void
 derive_held(struct deriving *d, const struct cl_object *hold)
 {
 	struct cl_hold h;
 
 	if (cl_hold_read(d->arena, hold, &h))
-		derive(d, h.kind, h.id);
+		derive_hold(d, &h);
 }
 
 static void
@@ -436,7 +480,7 @@ derive_transaction(struct deriving *d, uint32_t txn)
 	struct cl_hold h;
 
 	while (cl_hold_next(d->arena, d->stored, txn, &cursor, &h))
-		derive(d, h.kind, h.id);
+		derive_hold(d, &h);
 }
 
 /* An object's place in a view depends only on the stored object, its hold, and

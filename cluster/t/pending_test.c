@@ -1,6 +1,7 @@
 /* The records of uncommitted schema changes, and the views that they give. */
 #include <stdlib.h>
 
+#include "cluster/key_name.h"
 #include "cluster/pending.h"
 #include "cluster/stored_task.h"
 #include "cluster/t/vec.h"
@@ -172,6 +173,63 @@ only_its_transaction_sees_a_change(void)
 	cl_catalog_unref(none);
 }
 
+static void
+read_key_name(struct str bytes)
+{
+	const struct cl_hold h = {
+	    .kind = CL_INDEX, .created = true, .passive = true, .after = bytes};
+	struct cl_key_name k;
+
+	if (cl_key_name_read(&h, &k))
+		CHECK(k.name.len && k.name.len < bytes.len);
+}
+
+static bool
+key_is_named(struct cl_catalog *view, const char *name)
+{
+	bool equal = str_eq(cl_catalog_table(view, 20)->pkey_name, str_c(name));
+
+	cl_catalog_unref(view);
+	return equal;
+}
+
+static void
+a_name_hold_shows_in_its_view_and_once_published(void)
+{
+	struct arena *a = vec_arena();
+	const struct str claim = cl_key_name_claim(a, 20);
+	struct cl_hold h = {.id = 24, .txn = 9, .n_names = 1, .names = &claim};
+	struct cl_pending record = {.id = 9};
+	struct cl_object all[] = {
+	    table(20, "t", 1), cl_pending_object(a, &record), {0}};
+	const struct cl_object *list[] = {all, all + 1, all + 2};
+	struct cl_catalog *none = cl_catalog_new(), *open, *published;
+	struct cl_derived other;
+	struct buf b;
+
+	cl_key_name_put(a, &h, &(struct cl_key_name){20, STR("k")});
+	all[0].u.table.pkey_name = STR("t_pkey");
+	all[2] = cl_hold_object(a, &h);
+	buf_init(&b, a);
+	buf_str(&b, all[2].u.record.body);
+	GOLDEN(&b, "01 09 09 11 00 04 0114016b 01 066b65793a3230 00");
+	vec_hostile(h.after, read_key_name);
+
+	open = cl_catalog_apply(none, 1, list, 3);
+	other = (struct cl_derived){cl_pending_view(open, 0), open, 0};
+	CHECK(key_is_named(cl_pending_view(open, 9), "k"));
+	CHECK(key_is_named(cl_pending_view_from(&other, open, 9), "k"));
+	record.decision = CL_PUBLISHED;
+	all[1] = cl_pending_object(a, &record);
+	all[1].version = 2;
+	published = cl_catalog_apply(open, 2, list + 1, 1);
+	CHECK(key_is_named(cl_pending_view_from(&other, published, 0), "k"));
+	CHECK(key_is_named(other.view, "t_pkey"));
+	cl_catalog_unref(published);
+	cl_catalog_unref(open);
+	cl_catalog_unref(none);
+}
+
 /* Any change of one of four tables or holds, or the publication of a record. */
 static struct cl_object
 random_change(struct arena *a, unsigned *seed, uint32_t version)
@@ -291,6 +349,8 @@ CU_MAIN("pending",
     {"an_advanced_view_equals_a_new_one", an_advanced_view_equals_a_new_one},
     {"a_long_lived_view_shares_the_stored_objects",
 	a_long_lived_view_shares_the_stored_objects},
+    {"a_name_hold_shows_in_its_view_and_once_published",
+	a_name_hold_shows_in_its_view_and_once_published},
     {"records_have_their_vectors", records_have_their_vectors},
     {"a_damaged_hold_is_refused_or_encodes_the_same",
 	a_damaged_hold_is_refused_or_encodes_the_same},

@@ -143,7 +143,7 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 	TRY(gw_stmt_settle(ch->stmt, ch->arena));
 	claims.large = gw_pending_is_large(ch, &claims, losing);
 	drops = gw_fenced_drops(ch, &claims);
-	if (claims.large || drops.n) {
+	if (claims.large || drops.n || gw_claims_name_held_key(ch, &claims)) {
 		ch->online = false;
 		gw_stmt_progress(ch->stmt);
 		TRY(gw_pending_begin(ch->stmt, ch->arena));

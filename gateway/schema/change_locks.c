@@ -83,6 +83,8 @@ mark_passive(const struct gw_change *ch, struct gw_claims *claims)
 		const struct cl_table *old =
 		    cl_catalog_table(ch->stored, o->id);
 
+		if (claims->items[i].names_key)
+			continue;
 		claims->items[i].passive =
 		    o->kind == CL_TABLE && old && !o->deleted &&
 		    (manner == GW_DDL_PASSIVE || manner == GW_DDL_UNLOCKED ||

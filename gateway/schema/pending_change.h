@@ -15,6 +15,9 @@ struct gw_claim {
 	/* A foreign key begins to reference it, and nothing else changes it. */
 	bool referenced;
 	bool copied; /* a rewrite copies the table's definition and indexes */
+	/* It claims only the new name of the table's primary key, for a name
+	 * hold (cluster/key_name.h). */
+	bool names_key;
 	bool spared; /* the change does not wait for its row locks */
 	/* It is claimed only because a foreign key links it to a changed table
 	 * (partners.h). */
@@ -43,6 +46,10 @@ struct gw_claims gw_claims_of(struct gw_change *ch);
  * outcome of the change. */
 void gw_hold_note(const struct gw_change *ch, const struct cl_catalog *c,
     const struct gw_claim *claim, struct cl_hold *h);
+/* Whether the change names the key of a table that has a hold. Its view of that
+ * table is not the stored one, so it needs a name hold even outside a block. */
+bool gw_claims_name_held_key(
+    const struct gw_change *ch, const struct gw_claims *claims);
 /* Another transaction that is in the way of the change, if any. */
 struct cl_blocker gw_claims_blocker(
     struct gw_change *ch, const struct gw_claims *claims);
@@ -64,11 +71,12 @@ struct err *gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 
 /* ---- pending_store.c: changes of the stored catalog ---- */
 
-/* Writes a hold, and the object as the nodes need it. */
-void gw_hold_store(
-    struct cl_ddl *d, struct arena *a, const struct cl_hold *h, bool is_undo);
+/* Writes a hold, and the object as the nodes need it. `d` changes the stored
+ * catalog of `ch`. */
+void gw_hold_store(const struct gw_change *ch, struct cl_ddl *d,
+    const struct cl_hold *h, bool is_undo);
 /* These remove a hold, and leave the old or the new definition. */
-void gw_hold_undo(struct cl_ddl *d, struct arena *a, const struct cl_hold *h);
+void gw_hold_undo(struct gw_change *ch, const struct cl_hold *h);
 void gw_hold_publish(struct gw_change *ch, const struct cl_hold *h);
 /* The other object that has the name of `o` in the catalog, or NULL. */
 const struct cl_object *gw_namesake(

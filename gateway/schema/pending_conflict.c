@@ -6,11 +6,14 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
+#include "cluster/key_name.h"
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
 #include "cluster/publication.h"
+#include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/minor.h"
+#include "gateway/schema/not_null.h"
 #include "gateway/schema/partners.h"
 #include "gateway/worker/worker.h"
 
@@ -218,6 +221,51 @@ mark_copied(const struct gw_change *ch, struct gw_claims *all)
 			    c->after->kind == CL_TABLE && !c->after->unnamed;
 }
 
+/* Returns the former definition of a table whose key can have a name hold, or
+ * NULL. */
+static const struct cl_object *
+keyed_table(const struct gw_change *ch, const struct cl_object *o)
+{
+	const struct cl_object *was =
+	    o->kind == CL_TABLE ? cl_find(ch->base, CL_TABLE, o->id) : NULL;
+
+	return was && !was->unnamed && cl_table_has_key(&was->u.table) &&
+		       cl_has_level(ch->stored, CL_FEATURE_LOCK_RULES) &&
+		       ch->stmt->pending && !gw_pending_is_new(ch->stmt, o->id)
+		   ? was
+		   : NULL;
+}
+
+/* ALTER INDEX claims only the new name of a primary key. RENAME CONSTRAINT
+ * claims the table too, as it locks the table in PostgreSQL. */
+static void
+claim_key_name(struct gw_change *ch, struct gw_claims *all, uint32_t i)
+{
+	const struct cl_object *o = all->items[i].after;
+	const struct cl_object *was = o->deleted ? NULL : keyed_table(ch, o);
+	struct cl_object rest = *o;
+	struct gw_claim *c = &all->items[i];
+
+	if (!was || str_eq(was->u.table.pkey_name, o->u.table.pkey_name))
+		return;
+	cl_key_name_copy(&rest.u.table, &was->u.table);
+	if (ch->stmt->pending->manner != GW_DDL_UNLOCKED ||
+	    !gw_same_object(ch->own, was, &rest))
+		c = claim(ch->own, all, o);
+	c->names_key = c->passive = c->changed = true;
+}
+
+bool
+gw_claims_name_held_key(
+    const struct gw_change *ch, const struct gw_claims *claims)
+{
+	for (uint32_t i = 0; i < claims->n; i++)
+		if (claims->items[i].names_key &&
+		    cl_find(ch->stored, CL_HOLD, claims->items[i].after->id))
+			return true;
+	return false;
+}
+
 struct gw_claims
 gw_claims_of(struct gw_change *ch)
 {
@@ -260,18 +308,16 @@ gw_claims_of(struct gw_change *ch)
 			    ch, &all, seen, &all.items[i].after->u.foreign);
 	mark_copied(ch, &all);
 	gw_claims_mark_minor(ch, &all);
+	for (uint32_t i = 0; i < direct; i++)
+		claim_key_name(ch, &all, i);
 	return all;
 }
 
 /* ---- names and needs ---- */
 
-/* Relations and types of a schema count as one set of names, since a table's
- * row type has the table's name. */
 static void
-note_name(struct arena *a, struct cl_hold *h, uint32_t parent, struct str name)
+add_name(struct arena *a, struct cl_hold *h, struct str key)
 {
-	struct str key = str_c(arena_printf(
-	    a, "%u:%.*s", parent ? parent : (uint32_t)h->kind, STR_FMT(name)));
 	struct str *names;
 
 	for (uint32_t i = 0; i < h->n_names; i++)
@@ -282,6 +328,68 @@ note_name(struct arena *a, struct cl_hold *h, uint32_t parent, struct str name)
 		names[i] = h->names[i];
 	names[h->n_names++] = key;
 	h->names = names;
+}
+
+/* Relations and types of a schema count as one set of names, since a table's
+ * row type has the table's name. */
+static void
+note_name(struct arena *a, struct cl_hold *h, uint32_t parent, struct str name)
+{
+	add_name(a, h,
+	    str_c(arena_printf(a, "%u:%.*s",
+		parent ? parent : (uint32_t)h->kind, STR_FMT(name))));
+}
+
+/* The name must also differ from those of the table's other constraints. A
+ * foreign key is named under the table's id, and a trigger under its OID. */
+static void
+note_key_name(struct arena *a, struct cl_hold *h, const struct cl_table *t)
+{
+	add_name(a, h, cl_key_name_claim(a, t->id));
+	note_name(a, h, t->schema, t->pkey_name);
+	note_name(a, h, t->id, t->pkey_name);
+	note_name(a, h, cl_table_oid(t), t->pkey_name);
+}
+
+static void
+note_new_constraints(struct arena *a, struct cl_hold *h,
+    const struct cl_table *was, const struct cl_table *is)
+{
+	for (uint32_t i = 0; i < is->n_checks; i++)
+		if (!gw_checks_find(
+			was->checks, was->n_checks, is->checks[i].name))
+			note_name(a, h, is->id, is->checks[i].name);
+	for (uint32_t i = 0; i < is->n_columns; i++) {
+		struct str name =
+		    gw_not_null_detail(&is->columns[i], GW_NOT_NULL_NAME);
+		const struct cl_column *old =
+		    name.len ? cl_table_column_id(was, is->columns[i].id)
+			     : NULL;
+
+		if (name.len && (!old || !str_eq(name, gw_not_null_detail(old,
+							   GW_NOT_NULL_NAME))))
+			note_name(a, h, is->id, name);
+	}
+}
+
+/* Notes the names by which the change of a table meets a name hold: it drops,
+ * copies or moves the key's index, or names another constraint. */
+static void
+note_key(
+    const struct gw_change *ch, const struct gw_claim *c, struct cl_hold *h)
+{
+	const struct cl_object *o = c->after, *was = keyed_table(ch, o);
+	const struct cl_table *t = &o->u.table;
+	bool moves = was && !o->deleted && was->u.table.schema != t->schema;
+
+	if (was && (o->deleted || c->copied || moves))
+		add_name(ch->own, h, cl_key_name_claim(ch->own, o->id));
+	if (o->deleted || o->unnamed)
+		return;
+	if (was)
+		note_new_constraints(ch->own, h, &was->u.table, t);
+	if ((!was || moves) && cl_table_has_key(t))
+		note_name(ch->own, h, t->schema, t->pkey_name);
 }
 
 static void
@@ -341,13 +449,16 @@ gw_hold_note(const struct gw_change *ch, const struct cl_catalog *c,
 	const uint32_t *roles = cl_object_roles(o, &n_roles);
 	struct str name;
 
+	if (claim->names_key) {
+		note_key_name(a, h, &o->u.table);
+		return;
+	}
+	if (o->kind == CL_TABLE)
+		note_key(ch, claim, h);
 	if (o->deleted)
 		return;
-	if (cl_object_name(o, &parent, &name)) {
+	if (cl_object_name(o, &parent, &name))
 		note_name(a, h, parent, name);
-		if (o->kind == CL_TABLE && cl_table_has_key(&o->u.table))
-			note_name(a, h, parent, o->u.table.pkey_name);
-	}
 	if (cl_object_stored_owner(o))
 		note_use(a, h, cl_object_stored_owner(o));
 	for (uint32_t i = 0; i < n_roles; i++)
@@ -478,6 +589,16 @@ meets_remains(struct rival *r, const struct cl_object *o)
 	       (o->deleted && !disturbs_users(o->kind, false));
 }
 
+static bool
+holds_any_name(
+    struct rival *r, const struct cl_object *o, const struct cl_hold *wanted)
+{
+	for (uint32_t i = 0; i < wanted->n_names; i++)
+		if (holds_name(r, o, wanted->names[i]))
+			return true;
+	return false;
+}
+
 /* `wanted` has the names and needs of the changed object `o`. */
 static bool
 conflicts(
@@ -494,12 +615,22 @@ conflicts(
 							     CL_TABLE, h->id)),
 					  h))))
 			return true;
-	for (uint32_t i = 0; i < wanted->n_names; i++)
-		if (holds_name(r, o, wanted->names[i]))
-			return true;
-	return (disturbs_users(o->kind, o->deleted) &&
+	return holds_any_name(r, o, wanted) ||
+	       (disturbs_users(o->kind, o->deleted) &&
 		   needs_object(r, o, wanted)) ||
 	       (published && meets_remains(r, o));
+}
+
+/* `wanted` is NULL if only the claimed object itself matters. */
+static bool
+blocks(struct rival *r, const struct gw_claim *c, const struct cl_hold *wanted)
+{
+	bool held = holds_object(r, c->after->id);
+
+	if (c->names_key && wanted)
+		return (held && !cl_key_name_is_kept(r->arena, &r->hold)) ||
+		       holds_any_name(r, c->after, wanted);
+	return held || (wanted && c->changed && conflicts(r, c->after, wanted));
 }
 
 static struct cl_hold *
@@ -535,16 +666,12 @@ gw_claims_blocker(struct gw_change *ch, const struct gw_claims *claims)
 		/* New columns of an open table disturb nothing. */
 		if (!wanted && !ch->apart)
 			wanted = wanted_by(ch, claims);
-		for (uint32_t i = 0; i < claims->n; i++) {
-			const struct gw_claim *c = &claims->items[i];
-
-			if (holds_object(&r, c->after->id) ||
-			    (wanted && c->changed &&
-				conflicts(&r, c->after, &wanted[i])))
+		for (uint32_t i = 0; i < claims->n; i++)
+			if (blocks(&r, &claims->items[i],
+				wanted ? &wanted[i] : NULL))
 				return r.record.decision
 					   ? (struct cl_blocker){.txn = o->id}
 					   : cl_hold_blocker(&r.hold);
-		}
 	}
 	return (struct cl_blocker){0};
 }

@@ -103,9 +103,9 @@ decide_cut(struct gw_change *ch, void *arg)
 		if (gw_batch_is_full(ch->ddl, limit, &h))
 			break;
 		if (was_held)
-			gw_hold_store(ch->ddl, ch->own, &h, true);
+			gw_hold_store(ch, ch->ddl, &h, true);
 		else
-			gw_hold_undo(ch->ddl, ch->own, &h);
+			gw_hold_undo(ch, &h);
 	}
 	if (gw_has_level(ch->stmt, CL_FEATURE_LARGE_DDL))
 		skip_turn(ch, txn);
@@ -164,7 +164,7 @@ release_some(
 		if (record->decision == CL_PUBLISHED)
 			gw_hold_publish(ch, &h);
 		else
-			gw_hold_undo(ch->ddl, ch->own, &h);
+			gw_hold_undo(ch, &h);
 	}
 	cl_ddl_drop(ch->ddl, CL_PENDING, record->id);
 	return true;

@@ -1,6 +1,7 @@
 /* Turns a change that was decided against a transaction's view into holds in
  * the stored catalog. */
 #include "base/mutate.h"
+#include "cluster/key_name.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/schema/empty.h"
 #include "gateway/schema/event_log.h"
@@ -142,6 +143,7 @@ only_stricter(
 	t->version = old.u.table.version;
 	t->placement = old.u.table.placement;
 	t->goes_to = old.u.table.goes_to;
+	cl_key_name_copy(t, &old.u.table);
 	return str_eq(encoded(a, &o), h->before);
 }
 
@@ -175,6 +177,40 @@ plan_build(struct staging *x, struct cl_index *index)
 	}
 }
 
+/* A new name hold gets its id from number_holds. */
+static void
+make_name_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
+{
+	const struct cl_key_name k = {
+	    c->after->id, c->after->u.table.pkey_name};
+	struct gw_change *ch = x->ch;
+
+	if (!cl_key_name_find(ch->own, ch->stored, x->txn, k.table, h))
+		*h = (struct cl_hold){.txn = x->txn};
+	cl_key_name_put(ch->own, h, &k);
+	gw_hold_note(ch, x->after, c, h);
+}
+
+static void
+number_holds(struct staging *x)
+{
+	for (uint32_t i = 0; i < x->n; i++)
+		if (!x->holds[i].id)
+			x->holds[i].id = cl_ddl_ids(x->ddl, 1);
+}
+
+/* Both definitions in a table's hold get the same name for its key, so that
+ * they follow the committed one. The view may show another by now. */
+static void
+keep_key_name(struct gw_change *ch, const struct cl_hold *h, struct cl_table *t)
+{
+	struct cl_object before;
+
+	if (cl_has_level(ch->stored, CL_FEATURE_LOCK_RULES) &&
+	    !cl_object_decode(ch->own, CL_TABLE, h->id, h->before, &before))
+		cl_key_name_copy(t, &before.u.table);
+}
+
 static void
 make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 {
@@ -183,8 +219,11 @@ make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 	const struct cl_object *stored =
 	    cl_find(ch->stored, after->kind, after->id);
 	struct cl_object o = *after;
+	bool keeps_key_name = stored && o.kind == CL_TABLE;
 
-	if (!cl_hold_read(ch->own, cl_find(ch->stored, CL_HOLD, o.id), h)) {
+	if (cl_hold_read(ch->own, cl_find(ch->stored, CL_HOLD, o.id), h)) {
+		keeps_key_name = cl_key_name_is_kept(ch->own, h);
+	} else {
 		*h = (struct cl_hold){.id = o.id,
 		    .txn = x->txn,
 		    .kind = o.kind,
@@ -203,6 +242,8 @@ make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 		h->before = encoded(ch->own, stored);
 		h->passive = false;
 	}
+	if (keeps_key_name && !o.deleted)
+		keep_key_name(ch, h, &o.u.table);
 	h->minor = c->minor;
 	h->local = c->local;
 	h->lockable = c->lockable;
@@ -246,7 +287,8 @@ make_holds(struct staging *x, const struct gw_claims *claims)
 		const struct cl_object *o = claims->items[i].after;
 		struct cl_hold *h = &x->holds[i];
 
-		make_hold(x, &claims->items[i], h);
+		(claims->items[i].names_key ? make_name_hold : make_hold)(
+		    x, &claims->items[i], h);
 		if (is_private(x, o))
 			h->exposed = false;
 		else
@@ -405,7 +447,7 @@ store_first(struct staging *x, uint32_t n, bool *again)
 
 	b.ch.ddl = x->ddl;
 	for (uint32_t i = 0; i < n; i++)
-		gw_hold_store(x->ddl, x->ch->own, &x->holds[i], false);
+		gw_hold_store(x->ch, x->ddl, &x->holds[i], false);
 	TRY(propose(x, &b, again));
 	if (event && !*again)
 		gw_event_applied(x->ch, event);
@@ -518,7 +560,7 @@ fill_batch(const struct staging *x, struct batch *b)
 		if (!is_unchanged(x, b, CL_TABLE, h->id) ||
 		    !is_unchanged(x, b, CL_HOLD, h->id))
 			return false;
-		gw_hold_store(ch->ddl, ch->own, h, false);
+		gw_hold_store(ch, ch->ddl, h, false);
 	}
 	record.reserved = b->end < x->n;
 	o = cl_pending_object(ch->own, &record);
@@ -603,6 +645,7 @@ gw_pending_stage(struct gw_change *ch, const struct cl_propose *as,
 	pass_through(&x);
 	TRY(find_record(&x));
 	(void)make_holds(&x, claims);
+	number_holds(&x);
 	TRY(check_size(&x));
 	if (claims->large)
 		gw_stmt_progress(ch->stmt);

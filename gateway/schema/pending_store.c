@@ -2,6 +2,7 @@
  * object that a transaction creates is stored at once without a name, if nodes
  * need it.  A table that it changes is stored with the columns of both the old
  * and the new definition.  Everything else is stored when it is published. */
+#include "cluster/key_name.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/pending_change.h"
 #include "gateway/worker/worker.h"
@@ -92,19 +93,23 @@ store_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h,
 	o.unnamed = stored->unnamed;
 	t->name = stored->u.table.name;
 	t->schema = stored->u.table.schema;
+	if (!h->created)
+		cl_key_name_copy(t, &stored->u.table);
 	cl_ddl_replace(d, &o);
 }
 
 /* Stores the committed definition again, if the hold has replaced it. */
 static void
-restore_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h)
+restore_table(
+    const struct gw_change *ch, struct cl_ddl *d, const struct cl_hold *h)
 {
 	const struct cl_object *stored = cl_ddl_find(d, h->kind, h->id);
 	struct cl_object o;
 
 	if (!stored || !h->before.len || h->passive)
 		return;
-	o = decoded(a, h, h->before);
+	o = decoded(ch->own, h, h->before);
+	cl_key_name_follow(ch->own, ch->stored, h, &o.u.table);
 	go_back(&o.u.table, &stored->u.table);
 	/* Writers went on under an exposed hold, and their rows suit the old
 	 * definition. A new version would make them fail. */
@@ -114,16 +119,17 @@ restore_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h)
 }
 
 void
-gw_hold_store(
-    struct cl_ddl *d, struct arena *a, const struct cl_hold *h, bool is_undo)
+gw_hold_store(const struct gw_change *ch, struct cl_ddl *d,
+    const struct cl_hold *h, bool is_undo)
 {
+	struct arena *a = ch->own;
 	const struct cl_object *stored = cl_ddl_find(d, h->kind, h->id);
 	struct cl_object o = cl_hold_object(a, h);
 	struct cl_hold old;
 	bool was_held = cl_hold_read(a, cl_ddl_find(d, CL_HOLD, h->id), &old);
 
 	if (h->passive && was_held)
-		restore_table(d, a, &old);
+		restore_table(ch, d, &old);
 	put(d, &o);
 	if (h->passive)
 		return;
@@ -144,13 +150,13 @@ gw_hold_store(
 /* ---- when it ends ---- */
 
 void
-gw_hold_undo(struct cl_ddl *d, struct arena *a, const struct cl_hold *h)
+gw_hold_undo(struct gw_change *ch, const struct cl_hold *h)
 {
-	cl_ddl_drop(d, CL_HOLD, h->id);
+	cl_ddl_drop(ch->ddl, CL_HOLD, h->id);
 	if (h->created)
-		drop(d, h->kind, h->id);
+		drop(ch->ddl, h->kind, h->id);
 	else
-		restore_table(d, a, h);
+		restore_table(ch, ch->ddl, h);
 }
 
 const struct cl_object *
@@ -183,12 +189,29 @@ vacate_name(struct gw_change *ch, const struct cl_object *o)
 	cl_ddl_replace(ch->ddl, &unnamed);
 }
 
+/* Another transaction may hold the table, or this one may have dropped it. */
+static void
+publish_key_name(struct cl_ddl *d, const struct cl_key_name *k)
+{
+	const struct cl_object *table = cl_ddl_find(d, CL_TABLE, k->table);
+	struct cl_object o;
+
+	if (!table)
+		return;
+	o = *table;
+	cl_key_name_set(&o.u.table, k->name);
+	cl_ddl_replace(d, &o);
+}
+
 void
 gw_hold_publish(struct gw_change *ch, const struct cl_hold *h)
 {
 	struct cl_object *o = cl_hold_image(ch->own, ch->stored, h, h->after);
+	struct cl_key_name key;
 
 	cl_ddl_drop(ch->ddl, CL_HOLD, h->id);
+	if (cl_key_name_read(h, &key))
+		publish_key_name(ch->ddl, &key);
 	if (h->dropped)
 		drop(ch->ddl, h->kind, h->id);
 	if (!o)

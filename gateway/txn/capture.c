@@ -3,6 +3,7 @@
 #include "base/arena_evict.h"
 #include "base/mutate.h"
 #include "cluster/entry_table.h"
+#include "cluster/key_name.h"
 #include "cluster/shape.h"
 #include "expr/outcome_row.h"
 #include "gateway/kv/commit_path.h"
@@ -140,7 +141,8 @@ gw_capture_define(struct gw_capturing *x, enum cl_kind kind, uint32_t id,
 }
 
 /* ROLLBACK TO writes the earlier holds back, so they are recorded again. Roles
- * and subscriptions have secrets, and no bearing on changes. */
+ * and subscriptions have secrets. They have no bearing on changes, and neither
+ * has the name of a key. */
 static void
 add_definitions(struct gw_capturing *x)
 {
@@ -157,7 +159,8 @@ add_definitions(struct gw_capturing *x)
 				 stored, CL_HOLD, x->length.catalog, &at));)
 		if (!o->deleted && cl_hold_read(x->scratch, o, &h) &&
 		    h.txn == s->view->txn && h.kind > CL_ROLE &&
-		    h.kind != CL_SUBSCRIPTION)
+		    h.kind != CL_SUBSCRIPTION &&
+		    !cl_key_name_read(&h, &(struct cl_key_name){0}))
 			gw_capture_define(
 			    x, h.kind, h.id, gw_view_now(s->view, s->worker));
 	x->length.catalog = cl_catalog_version(stored);

@@ -1,6 +1,7 @@
 #include "gateway/session/txn/txn_definitions.h"
 
 #include "base/guard.h"
+#include "cluster/key_name.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_definitions.h"
 #include "gateway/schema/own_changes.h"
@@ -68,10 +69,14 @@ own_objects(struct gw_portal *p, struct arena *a)
 	uint32_t txn = gw_pending_view(s->pending)->txn;
 	struct cl_hold_cursor cursor = {0};
 	struct map *own = map_new(a);
+	struct cl_key_name key;
 	struct cl_hold h;
 
-	while (txn && cl_hold_next(a, p->stmt.catalog, txn, &cursor, &h))
-		map_put(own, MAP_KEY(&h.id), own);
+	while (txn && cl_hold_next(a, p->stmt.catalog, txn, &cursor, &h)) {
+		uint32_t id = cl_key_name_read(&h, &key) ? key.table : h.id;
+
+		map_put(own, MAP_KEY(&id), own);
+	}
 	for (uint32_t i = 0; i < s->columns.n; i++)
 		map_put(own, MAP_KEY(&s->columns.items[i].table), own);
 	return own;

@@ -304,6 +304,7 @@ static const struct field fields[] = {
     [337] = {CL_INDEX, LETTER, IN_OBJECT(u.index.temporal), 0},
     [338] = {CL_PUBLICATION, FLAG, IN_OBJECT(u.publication.generated), 0},
     [339] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.period), 0},
+    [345] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.load_key), 0},
 };
 
 /* By feature level: the first tag that needs it. */

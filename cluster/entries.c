@@ -140,6 +140,7 @@ cl_index_entries(
 	out->oid = x->oid;
 	out->pkey_name = x->name;
 	out->index = x;
+	out->load_key = 0;
 	out->ordered = (t->ordered || x->ordered) && !x->exclusion;
 	if (x->ordered)
 		return describe_entry_table(out);

@@ -327,6 +327,7 @@ cl_hold_image(struct arena *a, const struct cl_catalog *c,
 		o->u.table.placement = stored->u.table.placement;
 		o->u.table.goes_to = stored->u.table.goes_to;
 		o->u.table.version = stored->u.table.version;
+		o->u.table.load_key = stored->u.table.load_key;
 		/* A node may still know a column that was rolled back. */
 		o->u.table.next_column = stored->u.table.next_column;
 		cl_key_name_follow(a, c, h, &o->u.table);

@@ -9,6 +9,7 @@
 #include "expr/extension/extension.h"
 #include "expr/large.h"
 #include "expr/level.h"
+#include "expr/load_key.h"
 #include "expr/record/stored.h"
 #include "expr/scalar/tid.h"
 #include "expr/table_missing.h"
@@ -38,6 +39,9 @@ put_key_column(
 	const struct cl_column *c = pkey_column(t, i);
 	enum cl_tag tag = CL_TAG_NONE;
 
+	if (c->flags & CL_COL_HIDDEN && ex_is_key_counter(t, i) && !v.null &&
+	    v.u.i == EX_NO_COUNTER)
+		return;
 	if (is_tagged(t, c) && !v.null) {
 		const struct ex_type *type = ex_type(v.type);
 
@@ -125,7 +129,9 @@ get_key_column(struct cur *c, struct arena *a, const struct cl_table *t,
 	const struct cl_column *col = pkey_column(t, i);
 	uint32_t type = is_tagged(t, col) ? 0 : col->type;
 
-	if (!ex_key_get(c, CL_KEY_ASC, a, type, v))
+	if (!c->left && ex_is_key_counter(t, i))
+		*v = val_int(type, EX_NO_COUNTER);
+	else if (!ex_key_get(c, CL_KEY_ASC, a, type, v))
 		return false;
 	/* The key knows only the family: any integer reads as int8. */
 	if (type && !v->null)
@@ -197,11 +203,13 @@ ex_table_row_key(
 	buf_str(out, pk);
 }
 
-/* Whether the key alone gives the value back. */
+/* Whether the key alone gives the value back. Rows keep a load column, so that
+ * they read the same with and without the primary key. */
 static bool
 is_key_exact(const struct cl_table *t, const struct cl_column *c, uint32_t type)
 {
-	return cl_table_in_key(t, c->id) && ex_type(type)->key_exact;
+	return cl_table_in_key(t, c->id) && ex_type(type)->key_exact &&
+	       c->id != t->load_key;
 }
 
 static struct err *

@@ -292,6 +292,9 @@ static const struct sample {
 	     .pkey_alias = STR("k")}},
 	"81 00 00 00 0174 00 00 00 00 00 00 00 01  d901 00 01  da01 00 08  "
 	"db01 00 016b  00"},
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"), .next_column = 1, .load_key = 3}},
+	"81 00 00 00 0174 00 00 00 00 00 00 00 01  d902 00 03  00"},
 };
 #define N_SAMPLES (sizeof samples / sizeof *samples)
 
@@ -332,6 +335,8 @@ level_of(const struct cl_object *o)
 		return CL_FEATURE_EXACT_TYPES;
 	if (o->kind == CL_TABLE && o->u.table.partitioning.detach_pending)
 		return CL_FEATURE_PENDING_DETACH;
+	if (o->kind == CL_TABLE && o->u.table.load_key)
+		return CL_FEATURE_LOAD_KEYS;
 	if (o->kind == CL_TABLE && o->u.table.unverified)
 		return CL_FEATURE_CONVERSION;
 	if (o->extension ||

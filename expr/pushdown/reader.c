@@ -4,6 +4,7 @@
 
 #include "cluster/row.h"
 #include "expr/extension/vector/vector.h"
+#include "expr/load_key.h"
 #include "expr/numeric/numeric.h"
 #include "expr/scalar/tid.h"
 
@@ -136,6 +137,7 @@ ex_reader_new(struct arena *a, const struct cl_table *t, const uint32_t *ids,
 	/* The value has no column that the key reproduces. */
 	while (r->last_id && (!r->by_id[r->last_id].type ||
 				 (cl_table_in_key(t, r->last_id) &&
+				     r->last_id != t->load_key &&
 				     r->by_id[r->last_id].type->key_exact)))
 		r->last_id--;
 	for (uint32_t id = 1; id < r->last_id && id < 64; id++)
@@ -178,8 +180,10 @@ read_key(
 		const struct column *col = &r->key[i];
 		struct val skipped, *v = col->type ? &vals[col->at] : &skipped;
 
-		if (!read_key_number(col, &c, v) &&
-		    !ex_key_get(&c, CL_KEY_ASC, a, col->oid, v))
+		if (!c.left && ex_is_key_counter(r->table, i))
+			*v = val_int(col->oid, EX_NO_COUNTER);
+		else if (!read_key_number(col, &c, v) &&
+			 !ex_key_get(&c, CL_KEY_ASC, a, col->oid, v))
 			return false;
 		v->type = col->oid;
 	}

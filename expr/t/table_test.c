@@ -2,6 +2,8 @@
 
 #include "cluster/msg.h"
 #include "cluster/row.h"
+#include "expr/expr.h"
+#include "expr/load_key.h"
 #include "expr/pushdown/reader.h"
 #include "regress/lib/cu.h"
 
@@ -217,6 +219,70 @@ the_placement_key_of_a_hidden_key_is_its_block(void)
 	arena_free(a);
 }
 
+/* Both readers must return the three columns of a table with a load column. */
+static void
+check_load_row(struct arena *a, const struct cl_table *t, struct str key,
+    struct str row, const struct val *wanted)
+{
+	static const uint32_t ids[] = {1, 2, 3};
+	struct val slow[3], fast[3];
+
+	MUST(!ex_table_read(a, t, key, row, ids, 3, slow));
+	MUST(!ex_reader_read(
+	    ex_reader_new(a, t, ids, 3, NULL), a, key, row, fast));
+	for (uint32_t i = cl_table_has_key(t) ? 2 : 0; i < 3; i++) {
+		CHECK(ex_equal(ex_const(a, slow[i]), ex_const(a, wanted[i])));
+		CHECK(ex_equal(ex_const(a, fast[i]), ex_const(a, wanted[i])));
+	}
+}
+
+static void
+check_load_key(struct val v, struct str bytes, struct str ordinary_bytes)
+{
+	static const uint32_t third[] = {3};
+	struct arena *a = arena_new(NULL, "test");
+	struct cl_column columns[] = {hidden_cols[0], hidden_cols[1],
+	    COL(3, "id", v.type, CL_COL_NOT_NULL)};
+	struct cl_table keyless = hidden, keyed;
+	struct val row[3] = {v, val_int(EX_INT4, EX_NO_COUNTER), v};
+	struct buf before = {.arena = a}, after = {.arena = a};
+	struct str ordinary;
+
+	columns[0].type = ex_block_type(columns, 3);
+	keyless.columns = columns;
+	keyless.load_key = 3;
+	keyed = keyless;
+	keyed.pkey = third;
+	keyed.n_pkey = 1;
+	CHECK(str_eq(key_of(a, &keyless, row), bytes));
+	CHECK(str_eq(key_of(a, &keyed, &v), bytes));
+	MUST(!ex_table_row(a, &keyless, row, 100, &before));
+	check_load_row(a, &keyless, bytes, buf_view(&before), row);
+	row[0].null = row[1].null = true;
+	MUST(!ex_table_row(a, &keyed, row, 100, &after));
+	CHECK(str_eq(buf_view(&before), buf_view(&after)));
+	row[0] = ex_block_value(a, columns[0].type, EX_FIRST_BLOCK);
+	row[1] = val_int(EX_INT4, 0);
+	CHECK(ex_is_load_value(v) && !ex_is_load_value(row[0]));
+	ordinary = key_of(a, &keyless, row);
+	CHECK(str_eq(ordinary, ordinary_bytes));
+	check_load_row(a, &keyless, ordinary, buf_view(&before), row);
+	check_load_row(a, &keyed, ordinary, buf_view(&before), row);
+	arena_free(a);
+}
+
+static void
+a_load_key_has_the_bytes_of_the_primary_key(void)
+{
+	check_load_key(val_int(EX_INT8, 300), STR("\x40\x82\x01\x2c"),
+	    STR("\x40\x88\x20\0\0\0\0\0\0\0\x40\x80"));
+	check_load_key(val_str(EX_UUID, STR("0123456789abcdef")),
+	    STR("\x40"
+		"0123456789abcdef\0\x01"),
+	    STR("\x40\xff\xff\xff\xff\xff\xff\xff\xff\x20"
+		"\0\xff\0\xff\0\xff\0\xff\0\xff\0\xff\0\xff\0\x01\x40\x80"));
+}
+
 /* Of both kinds, by the whole key and by its first column. */
 static void
 check_placed_alike(struct arena *a, struct val v)
@@ -421,6 +487,8 @@ CU_MAIN("table",
 	a_row_above_the_limit_names_column_and_limit},
     {"the_placement_key_is_the_distribute_by_prefix",
 	the_placement_key_is_the_distribute_by_prefix},
+    {"a_load_key_has_the_bytes_of_the_primary_key",
+	a_load_key_has_the_bytes_of_the_primary_key},
     {"the_placement_key_of_a_hidden_key_is_its_block",
 	the_placement_key_of_a_hidden_key_is_its_block},
     {"a_value_places_rows_alike_in_open_and_declared_tables",

@@ -18,8 +18,29 @@
 enum own_change {
 	OWN_NONE,
 	OWN_ALTERED,
-	OWN_CREATED /* under this id, by CREATE TABLE, TRUNCATE or a rewrite */
+	/* Under this id, by CREATE TABLE, TRUNCATE or a rewrite; or with a key
+	 * that was adopted in place of a rewrite. */
+	OWN_CREATED
 };
+
+/* Whether load keys have become the primary key since `was`. Earlier versions
+ * of the rows may have other keys. */
+static bool
+has_adopted_key(const struct cl_object *was, const struct cl_table *t)
+{
+	return was && !was->deleted && t && t->load_key &&
+	       cl_table_has_key(t) && !cl_table_has_key(&was->u.table);
+}
+
+static bool
+hold_adopts_key(
+    struct arena *a, const struct cl_catalog *c, const struct cl_hold *h)
+{
+	const struct cl_table *t = cl_catalog_table(c, h->id);
+
+	return t && t->load_key &&
+	       has_adopted_key(cl_hold_image(a, c, h, h->before), t);
+}
 
 static enum own_change
 own_change(const struct gw_stmt *s, uint32_t table)
@@ -34,7 +55,11 @@ own_change(const struct gw_stmt *s, uint32_t table)
 	o = cl_find(gw_catalog_now(s->worker->catalog), CL_HOLD, table);
 	a = arena_new(s->snapshot->arena, "hold");
 	if (cl_hold_read(a, o, &hold) && hold.txn == s->view->txn)
-		own = hold.created ? OWN_CREATED : OWN_ALTERED;
+		own = hold.created ||
+			      hold_adopts_key(
+				  a, gw_catalog_now(s->worker->catalog), &hold)
+			  ? OWN_CREATED
+			  : OWN_ALTERED;
 	arena_free(a);
 	return own;
 }
@@ -288,6 +313,12 @@ check_changed(struct gw_stmt *s, struct arena *a, const struct sql_read *what,
 		TRY(object_then(s, a, t, &then));
 		if (then->deleted || then->u.table.losses != t->losses)
 			return gw_snapshot_before_repair(a, t);
+	}
+	if (t->load_key && cl_table_has_key(t) &&
+	    !mutate("load_key_old_snapshot")) {
+		TRY(object_then(s, a, t, &then));
+		if (has_adopted_key(then, t))
+			return too_old(a, t, "The primary key was added");
 	}
 	if (!first_id || snap->travels) {
 		TRY(committed_then(s, a, t, &then));

@@ -4,6 +4,7 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/chunk.h"
 #include "cluster/row.h"
+#include "expr/load_key.h"
 #include "expr/record/layout.h"
 #include "expr/record/record.h"
 #include "expr/record/stored.h"
@@ -12,6 +13,7 @@
 #include "gateway/kv/early_rows.h"
 #include "gateway/kv/exchange.h"
 #include "gateway/kv/forward.h"
+#include "gateway/kv/load_claim.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/snapshot_schema.h"
@@ -420,7 +422,8 @@ gw_source_hint(const struct cl_group_at *list, uint32_t n,
 
 /* Blocks ascend with the time, so a table keeps the order of its load. The keys
  * of sessions that begin a block in the same microsecond differ by the random
- * bits of the block and of its first counter. */
+ * bits of the block and of its first counter. A caller asks for load keys by
+ * passing EX_NO_COUNTER, which stays if they are granted. */
 static void
 source_hidden_key(struct sql_source *s, const struct cl_table *t,
     uint64_t *block, uint32_t *counter)
@@ -428,13 +431,17 @@ source_hidden_key(struct sql_source *s, const struct cl_table *t,
 	struct gw_source *src = gw_source_of(s);
 	struct gw_ops *ops = src->stmt->ops;
 
-	(void)t;
+	if (*counter == (uint32_t)EX_NO_COUNTER &&
+	    gw_claim_load_keys(src->stmt, t))
+		return;
 	if (ops->block_used >= GW_HIDDEN_BLOCK) {
 		struct world *w = src->stmt->worker->world;
 		uint64_t random = world_random_u64(w);
 		uint64_t next = world_wall_us(w) << BLOCK_RANDOM_BITS |
 				random >> (64 - BLOCK_RANDOM_BITS);
 
+		if (next < EX_FIRST_BLOCK)
+			next += EX_FIRST_BLOCK;
 		ops->block = next > ops->block ? next : ops->block + 1;
 		ops->block_first =
 		    (uint32_t)random % (INT32_MAX - GW_HIDDEN_BLOCK);

@@ -208,7 +208,8 @@ gw_affected_by_table(struct gw_user_wait *w, const struct cl_catalog *c,
 			    gw_has_level(w->stmt, CL_FEATURE_LOCK_RULES)
 			? GW_RULE_EMPTIES
 			: GW_RULE_REMOVES_ROWS);
-	else if (to->id != from->id)
+	else if (to->id != from->id ||
+		 cl_table_has_key(to) != cl_table_has_key(from))
 		gw_affected_by_rule(w, c, from, GW_RULE_MOVES_ROWS);
 	if (to && !keeps_columns(from, to))
 		gw_affected_by_rule(w, c, from, GW_RULE_REMOVES_COLUMN);

@@ -308,7 +308,12 @@ add_harmed_readers(struct gw_change *ch, const struct gw_claims *claims,
 			gw_affected_readers(
 			    w, ch->base, cl_ddl_outcome(ch->ddl), id);
 	}
-	if (old && !is_held(ch, old->id))
+	if (!old || is_held(ch, old->id))
+		return;
+	/* A table that is to adopt its load keys is its own copy. */
+	if (ch->copy == old->id)
+		gw_affected_by_rule(w, committed, old, GW_RULE_MOVES_ROWS);
+	else
 		gw_affected_by_table(w, committed, old,
 		    cl_catalog_table(cl_ddl_outcome(ch->ddl), ch->copy));
 }

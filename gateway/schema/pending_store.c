@@ -71,6 +71,7 @@ go_back(struct cl_table *t, const struct cl_table *stored)
 	t->placement = stored->placement;
 	t->goes_to = stored->goes_to;
 	t->next_column = stored->next_column;
+	t->load_key = stored->load_key;
 	t->version = stored->version + 1;
 }
 
@@ -91,6 +92,7 @@ store_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h,
 		(was_exposed && h->dropped)))
 		t->version++;
 	o.unnamed = stored->unnamed;
+	t->load_key = stored->u.table.load_key;
 	t->name = stored->u.table.name;
 	t->schema = stored->u.table.schema;
 	if (!h->created)

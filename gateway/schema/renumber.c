@@ -120,6 +120,9 @@ successor(const struct gw_renumbering *m, const struct cl_object *old)
 	    cl_find(m->ch->catalog, old->kind, gw_renumbered(m, old->id));
 	struct cl_object o = made ? *made : *old;
 
+	/* A truncated table may be loaded again. */
+	if (!made && o.kind == CL_TABLE)
+		o.u.table.load_key = 0;
 	o.id = old->id;
 	o.unnamed = old->unnamed;
 	o.extension = old->extension;

@@ -872,7 +872,7 @@ hidden_body(struct bench *b)
 	const struct cl_table *t = bench_table(b);
 	struct sql_source *src = gw_source_new(b->arena, &b->stmt);
 	uint64_t first, block;
-	uint32_t start, counter;
+	uint32_t start = 0, counter = 0;
 
 	src->ops->hidden_key(src, t, &first, &start);
 	CHECK(start <= INT32_MAX - GW_HIDDEN_BLOCK);

@@ -127,7 +127,7 @@ extern const struct scenario scenario_swap;
 extern const struct scenario scenario_swap_locked;
 extern const struct scenario scenario_swap_one;
 extern const struct scenario scenario_swap_prepared;
-extern const struct scenario scenario_empty_tables;
+extern const struct scenario scenario_empty_tables, scenario_load_keys;
 extern const struct scenario scenario_drop_missed, scenario_cut_off;
 extern const struct scenario scenario_key_holds;
 extern const struct scenario scenario_related, scenario_related_11;

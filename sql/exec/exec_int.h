@@ -334,6 +334,7 @@ struct sql_batch {
 	/* Rows that sql_conflicts has left until the others are written. */
 	struct sql_edit **postponed;
 	uint32_t n_postponed;
+	struct sql_load_keys *load_keys; /* modify/load_keys.h; or NULL */
 };
 void sql_batch_init(
     struct sql_batch *b, struct sql_exec *x, const struct sql_change *ch);

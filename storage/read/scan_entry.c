@@ -167,10 +167,11 @@ st_entry_reader_new(const struct st_scan *s)
 
 		*f = field_of(s, i);
 		/* A row's reader takes the primary key's columns from its key.
-		 */
+		 * A gateway may not know yet that a load column is one. */
 		if (f->at == UNWANTED ||
 		    (filter ? !s->wanted.types[f->at]
-			    : cl_table_in_key(s->table, f->column->id)))
+			    : cl_table_in_key(s->table, f->column->id) &&
+				  f->column->id != s->table->load_key))
 			continue;
 		r->n_decoded = i + 1;
 		add_stored(r, f);
@@ -244,8 +245,9 @@ st_entry_read(
 	const struct st_entry_reader *r = s->entries;
 
 	/* A view also has entries of other versions, which only the row tells.
-	 */
-	if ((!r->filter && s->differs && !mutate("index_only_past_snapshot")) ||
+	 * Their load column may differ from their key. */
+	if (((!r->filter || s->table->load_key) && s->differs &&
+		!mutate("index_only_past_snapshot")) ||
 	    !decode(r, s->row, str_skip(key, CL_KEY_PREFIX)))
 		return ST_ENTRY_FETCH;
 	if (r->filter)

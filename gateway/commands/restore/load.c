@@ -8,6 +8,7 @@
 #include "cluster/loss.h"
 #include "expr/index.h"
 #include "expr/large.h"
+#include "expr/load_key.h"
 #include "expr/seq_row.h"
 #include "expr/series/layout.h"
 #include "expr/table.h"
@@ -183,9 +184,11 @@ rearrange(struct load *l, const struct cl_table *from, const struct val *row,
 		if (c->flags & CL_COL_HIDDEN && cl_table_in_key(to, c->id)) {
 			uint64_t random = new_id(l);
 
-			out[i] = val_int(c->type,
-			    (int64_t)(c->type == EX_INT8 ? random
-							 : random % INT32_MAX));
+			out[i] = c->id == to->pkey[0]
+				     ? ex_block_value(l->row, c->type,
+					   random >> 1 | EX_FIRST_BLOCK)
+				     : val_int(c->type,
+					   (int64_t)(random % INT32_MAX));
 		}
 	}
 	return out;

@@ -1,5 +1,6 @@
 /* Tables: creating them. */
 #include "cluster/oid.h"
+#include "expr/load_key.h"
 #include "gateway/commands/index/ddl_index.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/schema/ddl_grant.h"
@@ -56,6 +57,9 @@ table_columns(
 
 	for (uint32_t i = 0; i < hidden; i++)
 		cols[i] = gw_hidden_columns[i];
+	if (hidden && !t->open &&
+	    cl_has_level(ch->catalog, CL_FEATURE_LOAD_KEYS))
+		cols[0].type = ex_block_type(def->columns, def->n_columns);
 	for (uint32_t i = 0; i < def->n_columns; i++) {
 		cols[hidden + i] = def->columns[i];
 		cols[hidden + i].id = hidden + i + 1;

@@ -9,7 +9,7 @@
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/table/alter.h"
-#include "gateway/commands/table/rewrite_int.h"
+#include "gateway/commands/table/rewrite_load_key.h"
 #include "gateway/kv/source.h"
 #include "gateway/routine/maintenance.h"
 #include "gateway/schema/empty.h"
@@ -34,6 +34,7 @@ struct running {
 	struct gw_rewrite *r;
 	bool created;            /* the new table */
 	bool empty;              /* the first change has done all */
+	bool in_place;           /* the rows need no copy */
 	bool online;             /* writers go on during the first pass */
 	struct id_list held;     /* tables whose writers wait */
 	struct id_list partners; /* by foreign keys whose values stay */
@@ -508,6 +509,68 @@ decide_create(struct gw_change *ch, void *arg)
 	return x->empty ? swap_at_once(ch, x) : NULL;
 }
 
+/* ---- a primary key without a copy ---- */
+
+static struct err *
+define_in_place(struct gw_change *ch, struct running *x, struct cl_object *old,
+    struct cl_object *keyed)
+{
+	TRY(find_old(ch, x->r, old));
+	TRY(gw_inherit_check_known(ch, &old->u.table));
+	TRY(gw_load_key_define(ch, x->r, old, keyed, &x->in_place));
+	ch->nothing = !x->in_place;
+	return NULL;
+}
+
+/* The rows stay where they are, so foreign key partners need no hold. */
+static struct err *
+decide_hold_in_place(struct gw_change *ch, void *arg)
+{
+	struct running *x = arg;
+	struct cl_object old, keyed;
+
+	x->held.n = 0;
+	TRY(define_in_place(ch, x, &old, &keyed));
+	if (!x->in_place)
+		return NULL;
+	ch->rewritten = ch->copy = old.id;
+	hold(ch, x, old);
+	return NULL;
+}
+
+static struct err *
+decide_adopt(struct gw_change *ch, void *arg)
+{
+	struct running *x = arg;
+	struct cl_object old, keyed;
+
+	TRY(define_in_place(ch, x, &old, &keyed));
+	if (x->in_place)
+		gw_load_key_adopt(ch, x->r, &keyed);
+	return NULL;
+}
+
+/* Sets x->in_place if it has added the key. Otherwise the rewrite follows. */
+static struct err *
+add_key_in_place(struct running *x)
+{
+	struct arena *a = x->r->arena;
+
+	if (!gw_load_key_is_wanted(x->stmt, x->r))
+		return NULL;
+	TRY(change(x, decide_hold_in_place));
+	if (!x->in_place)
+		return NULL;
+	x->online = false;
+	TRY(stop_writers(x));
+	x->task->info.phase = STR("checking keys");
+	if (!mutate("load_key_unverified"))
+		TRY(gw_load_key_verify(gw_stmt_source(x->stmt, a, &x->env), a,
+		    cl_catalog_table(x->env.catalog, x->r->bound->id),
+		    &x->in_place));
+	return x->in_place ? change(x, decide_adopt) : NULL;
+}
+
 /* ---- foreign keys on changed columns ---- */
 
 static bool
@@ -632,6 +695,9 @@ run_ev(void *arg)
 	if (x->r->loads || sql_has_exclusion(x->env.catalog, t) ||
 	    (x->r->added && x->r->added->index->exclusion))
 		x->online = false;
+	TRY(add_key_in_place(x));
+	if (x->in_place)
+		return NULL;
 	x->r->backfills = gw_rewrite_backfills(x->stmt, x->r);
 	TRY(change(x, decide_create));
 	if (!x->r->id)

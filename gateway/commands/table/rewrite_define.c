@@ -555,8 +555,8 @@ carry_index(struct gw_change *ch, const struct gw_rewrite *r,
 	return NULL;
 }
 
-static bool
-precedes_new_key(const struct gw_change *ch, const struct gw_rewrite *r,
+bool
+gw_rewrite_precedes_key(const struct gw_change *ch, const struct gw_rewrite *r,
     const struct cl_index *x)
 {
 	const struct cl_index *key =
@@ -590,7 +590,7 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 	if (!old || !gw_index_is_implicit(ch->catalog, x))
 		gw_index_follow_collations(ch, t, x);
 	if (old && (r->drops_key || r->keys_added))
-		x->precedes_pkey = precedes_new_key(ch, r, x);
+		x->precedes_pkey = gw_rewrite_precedes_key(ch, r, x);
 	x->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
 	gw_index_define_terms(ch, t, x);
 	x->table = t->id;
@@ -740,6 +740,8 @@ gw_rewrite_create(
 	t->pkey_name = STR_NONE;
 	if (r->drops_key)
 		t->pkey_alias = STR_NONE;
+	if (r->drops_key || cl_table_has_key(t))
+		t->load_key = 0;
 	/* The copy computes its index keys again. */
 	t->unverified &= ~CL_RESULT_INDEXES;
 	t->outdated &= ~CL_RESULT_INDEXES;

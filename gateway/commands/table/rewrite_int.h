@@ -71,6 +71,9 @@ struct gw_rewrite_value gw_rewrite_value_of(
 /* Whether each row has the same primary key in the new table. */
 bool gw_rewrite_keeps_keys(
     const struct gw_rewrite *r, const struct cl_table *to);
+/* Returns precedes_pkey for an index of a table whose key changes. */
+bool gw_rewrite_precedes_key(const struct gw_change *ch,
+    const struct gw_rewrite *r, const struct cl_index *x);
 /* Whether an existing column gets another type. */
 bool gw_rewrite_changes_types(const struct gw_rewrite *r);
 /* Returns the new table for binding its indexes. Functions of the whole row

@@ -225,7 +225,7 @@ gw_convert_row(struct gw_converter *c, const struct sql_row *old,
 	const struct ex_converter *core = &c->core;
 	struct val *row;
 	uint64_t block;
-	uint32_t counter;
+	uint32_t counter = 0;
 
 	arena_reset(c->scratch);
 	TRY(ex_convert_values(core, c->scratch, old->stored, &row));

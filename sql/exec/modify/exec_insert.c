@@ -1,6 +1,7 @@
 /* INSERT: rows are collected and written in batches; conflicts are settled row
  * by row after each. */
 #include "base/map.h"
+#include "expr/load_key.h"
 #include "expr/table.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/constraint/lock_order.h"
@@ -8,6 +9,7 @@
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/fields.h"
 #include "sql/exec/modify/load.h"
+#include "sql/exec/modify/load_keys.h"
 #include "sql/exec/modify/modify.h"
 #include "sql/exec/modify/system_values.h"
 #include "sql/exec/nested.h"
@@ -310,7 +312,8 @@ write_batch(struct sql_batch *b, bool last)
 }
 
 static void
-fill_hidden(struct sql_exec *x, const struct cl_table *t, struct val *vals)
+fill_hidden(struct sql_exec *x, const struct cl_table *t, struct arena *a,
+    struct val *vals)
 {
 	uint64_t block = 0;
 	uint32_t counter = 0;
@@ -322,23 +325,21 @@ fill_hidden(struct sql_exec *x, const struct cl_table *t, struct val *vals)
 			continue;
 		if (t->columns[i].id == t->pkey[0]) {
 			x->src->ops->hidden_key(x->src, t, &block, &counter);
-			vals[i] = val_int(EX_INT8, (int64_t)block);
+			vals[i] = ex_block_value(a, t->columns[i].type, block);
 		} else if (t->columns[i].id == t->pkey[1]) {
 			vals[i] = val_int(EX_INT4, (int32_t)counter);
 		}
 	}
 }
 
-struct err *
-sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
+/* For a row that has its hidden key. */
+static struct err *
+check_row(struct sql_exec *x, const struct sql_change *ch,
     struct sql_indexes *ix, struct arena *a, struct sql_edit *e)
 {
 	const struct cl_table *t = ch->table;
 	size_t bytes;
 
-	if (t->partitioning.strategy)
-		return sql_route_insert(x, ch, a, e);
-	fill_hidden(x, t, e->next);
 	TRY(sql_fit_row(x, t, a, NULL, e->next));
 	TRY(sql_compute_generated(x, t, NULL, a, e->next));
 	TRY(sql_check_domains(x, ch, NULL, e->next));
@@ -351,6 +352,16 @@ sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
 	TRY(sql_row_key(x, t, e->next, a, &e->key));
 	e->next_key = e->key;
 	return sql_check_indexes(x, ix, t, e->next, e->key);
+}
+
+struct err *
+sql_check_insert(struct sql_exec *x, const struct sql_change *ch,
+    struct sql_indexes *ix, struct arena *a, struct sql_edit *e)
+{
+	if (ch->table->partitioning.strategy)
+		return sql_route_insert(x, ch, a, e);
+	fill_hidden(x, ch->table, a, e->next);
+	return check_row(x, ch, ix, a, e);
 }
 
 /* Whether the batch has a row with that key. The map is filled only once the
@@ -376,7 +387,7 @@ add_row(struct sql_batch *b, const struct val *given)
 	struct val *vals = sql_row_copy(b->arena, given, b->table->n_columns);
 	struct sql_edit e = {.next = vals};
 	struct str key;
-	bool keep;
+	bool keep, full;
 
 	TRY(sql_fire_before_row(b->on_insert, b->arena, &e, &keep));
 	TRY(sql_route_triggers(b->x, b->ch, b->arena, &e, &keep));
@@ -384,12 +395,15 @@ add_row(struct sql_batch *b, const struct val *given)
 		return arena_bytes(b->arena) >= b->bytes_max
 			   ? write_batch(b, false)
 			   : NULL;
-	TRY(sql_check_insert(b->x, b->ch, &b->indexes, b->arena, &e));
+	TRY(b->load_keys && sql_load_keys_next(b->load_keys, e.next)
+		? check_row(b->x, b->ch, &b->indexes, b->arena, &e)
+		: sql_check_insert(b->x, b->ch, &b->indexes, b->arena, &e));
 	key = e.key;
 	/* A sample replaces an earlier one of the same time. The keys of
 	 * partitions are compared when they are written. */
 	if (b->ch->conflict == SQL_DO_ERROR && !b->table->series.window_us &&
-	    !b->table->partitioning.strategy && repeats_key(b, key))
+	    !b->table->partitioning.strategy && !b->load_keys &&
+	    repeats_key(b, key))
 		return sql_duplicate_error(
 		    b->x->arena, b->x->env, b->table, vals);
 	b->rows =
@@ -402,8 +416,12 @@ add_row(struct sql_batch *b, const struct val *given)
 	    .on = b->ch->conflict == SQL_DO_ERROR ? NULL : &b->ch->arbiters,
 	    .lock_mark = b->lock_mark,
 	    .upsert = b->ch->conflict == SQL_DO_UPDATE};
-	if (b->n == SQL_INSERT_BATCH || arena_bytes(b->arena) >= b->bytes_max ||
-	    is_stepwise(b))
+	full =
+	    b->n == SQL_INSERT_BATCH || arena_bytes(b->arena) >= b->bytes_max;
+	if (!b->done &&
+	    (b->n == SQL_LOAD_ROWS || (full && b->n < SQL_LOAD_ROWS)))
+		TRY(sql_load_keys_begin(b));
+	if (full || is_stepwise(b))
 		return write_batch(b, false);
 	b->x->batched = true;
 	return NULL;

@@ -1,11 +1,12 @@
 /* A record of the Raft log, and the entries in it. The same bytes are also read
  * as the index entries that the sandbox derives for a row, as a pack of old row
  * versions, as a list of tombstones, as a membership record, as logged locks,
- * and as a minute of the metrics history. */
+ * as a minute of the metrics history, and as a pack of rows. */
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
 #include "storage/engine/membership.h"
+#include "storage/engine/pack.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/derive.h"
 #include "storage/rows/history_delta.h"
@@ -239,6 +240,22 @@ read_as_counts(struct str bytes)
 		ASSERT(t.slot == CL_SLOT_ORDERED);
 }
 
+/* The key repeats the end of the value, as if the last row were empty. */
+static void
+read_as_packed_rows(struct str value)
+{
+	const size_t key_bytes = CL_KEY_PREFIX + 1;
+	struct st_pack p;
+
+	if (value.len < key_bytes ||
+	    !st_pack_decode(str_skip(value, value.len - key_bytes), value, &p))
+		return;
+	for (uint32_t i = 0; i < p.n; i++)
+		ASSERT(is_within(st_pack_key(&p, i), value) &&
+		       is_within(st_pack_value(&p, i), value) &&
+		       st_pack_find(&p, st_pack_key(&p, i)) == i);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -250,6 +267,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	read_as_derived(record);
 	read_as_pack(record);
+	read_as_packed_rows(record);
 	read_as_delta(record);
 	read_as_passed(record);
 	read_as_minute(record);

@@ -73,6 +73,20 @@ client_value(struct client *c)
 	return (uint64_t)c->index * 1000000 + ++c->sequence;
 }
 
+const char *
+client_numbered(struct client *c, const char *sql, uint32_t n)
+{
+	struct buf b;
+
+	buf_init(&b, c->arena);
+	for (; *sql; sql++)
+		if (*sql == '#')
+			buf_printf(&b, "%u", n);
+		else
+			buf_put(&b, sql, 1);
+	return buf_cstr(&b);
+}
+
 void
 client_sleep(struct client *c, uint64_t us)
 {

@@ -176,6 +176,8 @@ const uint64_t *client_seen(struct client *c, const struct sim_pg_result *r);
 bool client_saw(const uint64_t *seen, uint32_t n, uint64_t v);
 /* Closes the connection, if there is one. */
 void client_leave(struct client *c);
+/* Replaces each # by the number; in c->arena. */
+const char *client_numbered(struct client *c, const char *sql, uint32_t n);
 void client_sleep(struct client *c, uint64_t us);
 /* Writes and reads of rows (k, v) of a table, recorded in the history. */
 struct client_op {

@@ -63,21 +63,6 @@ setup(struct client *c)
 	    ROWS);
 }
 
-/* Replaces each # by the number. */
-static const char *
-numbered(struct client *c, const char *sql, uint32_t n)
-{
-	struct buf b;
-
-	buf_init(&b, c->arena);
-	for (; *sql; sql++)
-		if (*sql == '#')
-			buf_printf(&b, "%u", n);
-		else
-			buf_put(&b, sql, 1);
-	return buf_cstr(&b);
-}
-
 static bool
 runs(struct client *c, struct sim_pg_result *r, const char *sql)
 {
@@ -107,10 +92,11 @@ load(struct client *c)
 	    !runs(c, &r, "SET skaidb.direct_load_size = '1kB'"))
 		return;
 	s->kinds[s->n++] = l;
-	if ((!l->create || goes_on(c, &r, numbered(c, l->create, n))) &&
+	if ((!l->create || goes_on(c, &r, client_numbered(c, l->create, n))) &&
 	    goes_on(c, &r, "BEGIN") &&
-	    goes_on(c, &r, numbered(c, l->fill, n)) &&
-	    goes_on(c, &r, numbered(c, "INSERT INTO done VALUES (#)", n))) {
+	    goes_on(c, &r, client_numbered(c, l->fill, n)) &&
+	    goes_on(
+		c, &r, client_numbered(c, "INSERT INTO done VALUES (#)", n))) {
 		client_sleep(c, rng_exp(&c->rng, SECOND / 8));
 		if (rng_below(&c->rng, 6))
 			s->acknowledged[n] = goes_on(c, &r, "COMMIT");
@@ -131,7 +117,7 @@ read_table(struct client *c, uint32_t n, bool committed)
 	static const char *const queries[] = {"SELECT k FROM t#",
 	    "SELECT k FROM t# WHERE u >= 0",
 	    "SELECT k FROM source JOIN t# USING (k)"};
-	const char *sql = numbered(c, queries[rng_below(&c->rng, 3)], n);
+	const char *sql = client_numbered(c, queries[rng_below(&c->rng, 3)], n);
 	bool is_new = !state_of(c->run)->kinds[n]->create;
 	struct sim_pg_result r;
 
@@ -157,7 +143,8 @@ read_later(struct client *c)
 	struct sim_pg_result r;
 
 	if (n-- && runs(c, &r, "BEGIN ISOLATION LEVEL REPEATABLE READ") &&
-	    goes_on(c, &r, numbered(c, "SELECT n FROM done WHERE n = #", n))) {
+	    goes_on(c, &r,
+		client_numbered(c, "SELECT n FROM done WHERE n = #", n))) {
 		client_sleep(c, rng_exp(&c->rng, SECOND / 4));
 		read_table(c, n, r.n_rows > 0);
 	}

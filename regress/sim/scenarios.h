@@ -82,6 +82,8 @@ extern const struct scenario scenario_index_pages;
 extern const struct scenario scenario_bulk, scenario_sorted_build;
 extern const struct scenario scenario_change_buffer;
 extern const struct scenario scenario_chunked_build;
+extern const struct scenario scenario_bulk_restore;
+extern const struct scenario scenario_bulk_power;
 extern const struct scenario scenario_load;
 extern const struct scenario scenario_load_takeover;
 extern const struct scenario scenario_witness_crash;

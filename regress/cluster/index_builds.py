@@ -125,7 +125,7 @@ def a_unique_index_is_built_once_if_each_row_has_a_value():
         c.query("select bt_index_check('once_u', true), bt_index_check('once_v', true)")
         equal(c.query("set enable_seqscan = off; "
                       "select id from once order by v desc limit 1"), [("7",)])
-        # The limit of an index key counts the primary key, which an entry row's key lacks.
+        # The limit of a key counts the primary key, which an entry row's key lacks.
         c.query("drop index once_u")
         c.query("insert into once values (repeat('k', 200), repeat('u', 8000))")
         equal(c.refusal("create unique index on once (u)").pgcode, "54000")

@@ -8,6 +8,10 @@
 #include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
+#include "storage/txn/prepare.h"
+#include "storage/txn/reach.h"
+#include "storage/txn/rowlocks.h"
+#include "storage/txn/staged.h"
 
 #define ROWS   120u
 #define VALUES 160u /* the last one stands for NULL */
@@ -338,7 +342,7 @@ create_table(struct rig *r)
 }
 
 static void
-create_index(struct rig *r)
+begin_index(struct rig *r)
 {
 	struct cl_index_column column = {.column = 3, .type = EX_INT8};
 	struct cl_index x = {.name = STR("u"),
@@ -347,10 +351,17 @@ create_index(struct rig *r)
 	    .unique = true};
 
 	x.table = table->id;
-	MUST(nr_index_built(&nr, nr_index(&nr, &x)) == CL_INDEX_PUBLIC);
+	(void)nr_index(&nr, &x);
 	catalog = st_catalog_pin(nr.node, r->arena);
 	table = cl_catalog_table(catalog, x.table);
 	def = cl_catalog_index(catalog, x.id);
+}
+
+static void
+create_index(struct rig *r)
+{
+	begin_index(r);
+	MUST(nr_index_built(&nr, def->id) == CL_INDEX_PUBLIC);
 	stamp = st_now(nr.node);
 }
 
@@ -532,6 +543,111 @@ an_index_without_nulls_is_built_folded(void)
 	}
 }
 
+/* Prepares a transaction that gives row 0 the value 0, with the row in its
+ * first part and the entry rows in its second. Returns the entry that resolves
+ * only the first. */
+static struct st_entry
+prepare_change(struct arena *a)
+{
+	struct job j = {.arena = a};
+	struct str key = row_key(&j, table->id, 0);
+	const struct val owner[] = {val_int(EX_INT8, 0),
+	    val_str(EX_BYTEA, str_skip(key, CL_KEY_PREFIX))};
+	struct cl_write w[] = {
+	    {CL_WRITE_PUT, key, nr_row(&nr, table, 0, "", 0)},
+	    {CL_WRITE_PUT, .key = row_key(&j, def->id, 0)},
+	    {CL_WRITE_DELETE, .key = row_key(&j, def->id, 20)}};
+	struct cl_txn_open open = {.placement = table->placement,
+	    .epoch = 1,
+	    .deadline = st_now(nr.node) + CL_STAMP_OF_MS(30000)};
+	struct cl_proposed first, second;
+	struct cl_txn_opened opened;
+	struct cl_prepare m;
+	struct buf entry;
+
+	buf_init(&entry, a);
+	MUST(!ex_table_row(a, def->entries, owner, CL_VALUE_MAX, &entry));
+	w[1].value = buf_view(&entry);
+	MUST(!st_txn_open_serve(nr.node, a, &open, 0, &opened) &&
+	     !opened.reason);
+	m = (struct cl_prepare){.placement = open.placement,
+	    .epoch = 1,
+	    .txn_placement = open.placement,
+	    .txn_epoch = 1,
+	    .txn_stamp = opened.stamp,
+	    .txn_member = opened.member,
+	    .age = opened.stamp,
+	    .round = opened.round,
+	    .member = opened.member,
+	    .incarnation = opened.incarnation,
+	    .deadline = opened.deadline,
+	    .writes = w,
+	    .n_writes = 1};
+	MUST(!st_prepare_serve(nr.node, a, &m, 0, &first) &&
+	     first.outcome == CL_APPLIED);
+	m.part++;
+	m.writes++;
+	m.n_writes = 2;
+	MUST(!st_prepare_serve(nr.node, a, &m, 0, &second) &&
+	     second.outcome == CL_APPLIED);
+	return (struct st_entry){.kind = ST_ENTRY_RESOLVE_SOME,
+	    .txn = ST_MSG_TXN(&m),
+	    .outcome = CL_COMMIT,
+	    .deadline = m.deadline,
+	    .committed = second.stamp,
+	    .upto = first.index};
+}
+
+/* A row lock delays the end of the load until the commit is half applied. The
+ * counts are then equal, but an entry row does not match its row. */
+static void
+build_within_commit(struct rig *r)
+{
+	struct cl_point row = {.placement = CL_PLACEMENT_DEFAULT, .epoch = 1};
+	struct cl_lock lock = {.session = STR("0123456789abcdef"),
+	    .age = 1,
+	    .mode = CL_LOCK_WAIT,
+	    .strength = CL_ROW_UPDATE,
+	    .points = &row,
+	    .n_points = 1};
+	uint64_t loaded = 0, bytes;
+	struct cl_rows locked;
+	struct st_entry step;
+	struct st_group *g;
+
+	create_table(r);
+	call(1, add_rows);
+	row.key = nr_key(&nr, table, ROWS - 1, &row.slot);
+	MUST(!st_lock_serve(
+		 nr.node, r->arena, &lock, 0, WORLD_FOREVER, &locked) &&
+	     !locked.reason);
+	begin_index(r);
+	while (!nr_counts(&nr, def->id, &loaded, &bytes) || loaded < ROWS - 1)
+		rig_sleep(r, 1000);
+	g = st_group_find(nr.node, row.placement, row.slot);
+	step = prepare_change(r->arena);
+	MUST(st_propose_entry(g, &step));
+	st_unlock_serve(nr.node,
+	    &(struct cl_unlock){.session = lock.session, .age = lock.age});
+	MUST(nr_index_built(&nr, def->id) == CL_INDEX_PUBLIC);
+	step.kind = ST_ENTRY_RESOLVE;
+	step.upto = 0;
+	MUST(st_propose_entry(g, &step));
+	call(1, compare);
+	CHECK(!wrong);
+	nr_node_stop(&nr);
+}
+
+static void
+a_build_trusts_no_counts_within_a_commit(void)
+{
+	n_nulls = 0;
+	start(RIG_MEM);
+	nr.conf.fold_percent = 0;
+	rig_run(&nr.r, build_within_commit);
+	nr_stop(&nr);
+}
+
 static void
 the_record_has_its_golden_bytes(void)
 {
@@ -563,4 +679,6 @@ CU_MAIN("folded",
 	a_lost_entry_shows_until_the_rebuild},
     {"an_index_without_nulls_is_built_folded",
 	an_index_without_nulls_is_built_folded},
+    {"a_build_trusts_no_counts_within_a_commit",
+	a_build_trusts_no_counts_within_a_commit},
     {"the_record_has_its_golden_bytes", the_record_has_its_golden_bytes})

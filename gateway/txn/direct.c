@@ -210,13 +210,15 @@ await_idle(struct direct *d, struct arena *a, const struct sender *x)
 	return x->err ? failure(d, a, x->err) : NULL;
 }
 
-/* Waits until the sender is idle, and empties it. */
+/* If the sender's batch was sent, waits for the outcome and empties it. */
 static struct err *
 collect(struct direct *d, struct arena *a, struct sender *x)
 {
 	struct gw_stmt *s = d->stmt;
 	size_t first = 0;
 
+	if (!x->rows)
+		return NULL;
 	TRY(await_idle(d, a, x));
 	s->ops->seen = cl_stamp_max(s->ops->seen, x->ops.seen);
 	for (size_t i = 0; i < x->n; i++) {
@@ -231,6 +233,7 @@ collect(struct direct *d, struct arena *a, struct sender *x)
 	}
 	x->n = x->cap = 0;
 	x->given = NULL;
+	x->rows = NULL;
 	arena_reset(x->arena);
 	return NULL;
 }
@@ -249,11 +252,8 @@ static int
 by_key(const void *left, const void *right)
 {
 	const struct row *x = left, *y = right;
-	int order;
+	int order = str_cmp(x->pk, y->pk);
 
-	if (x->from.table != y->from.table)
-		return x->from.table->id < y->from.table->id ? -1 : 1;
-	order = str_cmp(x->pk, y->pk);
 	return order ? order
 		     : (x->from.position > y->from.position) -
 			   (x->from.position < y->from.position);
@@ -274,22 +274,58 @@ add_row(struct sender *x, const struct row *r)
 	    r->from, arena_str(x->arena, r->pk), arena_str(x->arena, r->value)};
 }
 
+static bool
+ascends(const struct row *rows, uint32_t n)
+{
+	for (uint32_t i = 1; i < n; i++)
+		if (by_key(&rows[i - 1], &rows[i]) > 0)
+			return false;
+	return true;
+}
+
+/* Rows alternate with their entries, and each table's keys often ascend. So
+ * this takes the tables one by one, and sorts only those that need it. */
+static void
+sort_batch(struct sender *x)
+{
+	struct row *others = NULL;
+
+	for (uint32_t from = 0, to; from < x->n; from = to) {
+		const struct cl_table *t = x->given[from].from.table;
+		uint32_t n_others = 0;
+
+		to = from;
+		for (uint32_t i = from; i < x->n; i++) {
+			if (x->given[i].from.table == t) {
+				x->given[to++] = x->given[i];
+				continue;
+			}
+			if (!others)
+				others = arena_alloc_raw(
+				    x->arena, (x->n - i) * sizeof *others);
+			others[n_others++] = x->given[i];
+		}
+		if (n_others)
+			memcpy(
+			    x->given + to, others, n_others * sizeof *others);
+		if (!ascends(x->given + from, to - from))
+			qsort(x->given + from, to - from, sizeof *x->given,
+			    by_key);
+	}
+}
+
 /* Nodes check and insert sorted keys with one cursor. They would accept a key
  * twice in one proposal, so only one row of each key is pending. */
 static void
 send_batch(struct direct *d)
 {
 	struct sender *x = &d->senders[d->next];
-	uint32_t i = 1;
 
-	if (!x->n)
+	if (!x->n || x->rows)
 		return;
-	while (i < x->n && by_key(&x->given[i - 1], &x->given[i]) < 0)
-		i++;
-	if (i < x->n)
-		qsort(x->given, x->n, sizeof *x->given, by_key);
+	sort_batch(x);
 	x->rows = arena_alloc_raw(x->arena, x->n * sizeof *x->rows);
-	for (i = 0; i < x->n; i++) {
+	for (uint32_t i = 0; i < x->n; i++) {
 		const struct row *r = &x->given[i];
 
 		x->rows[i] = (struct gw_batch_row){.table = r->from.table,
@@ -307,15 +343,23 @@ send_batch(struct direct *d)
 	fiber_yield(d->stmt->worker->world);
 }
 
+static bool
+is_full(const struct sender *x)
+{
+	const struct direct *d = x->load;
+	size_t most = d->env->batch_bytes ? d->env->batch_bytes
+					  : d->stmt->worker->conf->insert_batch;
+
+	return arena_bytes(x->arena) >= most / SENDERS;
+}
+
 /* Ends a round of the sort. A key is never in two batches. */
 static struct err *
 send_held(struct direct *d, struct arena *a)
 {
-	const struct gw_conf *conf = d->stmt->worker->conf;
-	size_t most =
-	    d->env->batch_bytes ? d->env->batch_bytes : conf->insert_batch;
 	struct row r;
 
+	send_batch(d);
 	TRY(collect_all(d, a));
 	d->round_position = d->position;
 	for (;;) {
@@ -328,7 +372,7 @@ send_held(struct direct *d, struct arena *a)
 			note_duplicate(d, &r);
 			continue;
 		}
-		if (x->n && arena_bytes(x->arena) >= most / SENDERS) {
+		if (x->n && is_full(x)) {
 			send_batch(d);
 			x = &d->senders[d->next];
 			TRY(collect(d, a, x));
@@ -341,13 +385,12 @@ send_held(struct direct *d, struct arena *a)
 }
 
 static bool
-ends_round(const struct direct *d)
+ends_round_early(const struct direct *d)
 {
 	uint64_t held = gw_load_sort_count(d->held);
 
-	return gw_load_sort_is_full(d->held) ||
-	       (held && d->batches % GW_ROUND_BATCHES == 0 &&
-		   held * FEW_HELD <= d->position - d->round_position);
+	return held && d->batches % GW_ROUND_BATCHES == 0 &&
+	       held * FEW_HELD <= d->position - d->round_position;
 }
 
 /* Writes all rows so far, and reports the first duplicate of the input. */
@@ -370,8 +413,8 @@ fatal(struct direct *d, struct err *e)
 /* Adds w to the sender's batch, to the sort, or to `large` if it may need
  * chunks. */
 static struct err *
-add_write(struct sender *x, struct arena *scratch, const struct sql_write *w,
-    struct sql_writes *large)
+add_write(struct sender *x, struct arena *a, struct arena *scratch,
+    const struct sql_write *w, struct sql_writes *large)
 {
 	struct direct *d = x->load;
 	const struct gw_stmt *s = d->stmt;
@@ -382,7 +425,7 @@ add_write(struct sender *x, struct arena *scratch, const struct sql_write *w,
 	TRY(gw_source_encode_large(gw_source_of(d->below), scratch, w, &value));
 	if ((value.len > ex_large_target(w->table) || value.len > s->row_max) &&
 	    ex_large_allowed(s->catalog, w->table)) {
-		large->items = arena_more(x->arena, large->items, large->n,
+		large->items = arena_more(a, large->items, large->n,
 		    &large->cap, sizeof *large->items);
 		large->items[large->n++] = (struct sql_write){.kind = w->kind,
 		    .table = w->table,
@@ -426,26 +469,28 @@ write_rows(struct sql_source *s, struct arena *a, struct sql_write *w, size_t n)
 	struct sql_writes large = {.items = NULL};
 	struct arena *scratch;
 	struct err *e = NULL;
+	bool sends;
 
 	TRY(fatal(d, collect(d, a, x)));
 	if (d->duplicate.from.table)
 		return fatal(d, complete(d, a));
-	x->cap = (uint32_t)n + 1;
-	x->given = arena_alloc_raw(x->arena, x->cap * sizeof *x->given);
-	scratch = arena_new(x->arena, "row");
+	scratch = arena_new(a, "row");
 	for (size_t i = 0; i < n && !e; i++) {
 		arena_reset(scratch);
-		e = add_write(x, scratch, &w[i], &large);
+		e = add_write(x, a, scratch, &w[i], &large);
 		w[i].result = SQL_WRITE_DONE;
 	}
-	/* The rows before an error may have a duplicate, which comes first. */
-	send_batch(d);
-	if (e)
-		return err_copy(a, e);
+	TRY(e);
+	sends = is_full(x);
+	if (sends) {
+		send_batch(d);
+		d->batches++;
+	}
 	if (large.n)
 		TRY(write_large(d, a, &large));
-	d->batches++;
-	return ends_round(d) ? fatal(d, send_held(d, a)) : NULL;
+	return gw_load_sort_is_full(d->held) || (sends && ends_round_early(d))
+		   ? fatal(d, send_held(d, a))
+		   : NULL;
 }
 
 static struct err *

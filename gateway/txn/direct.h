@@ -9,7 +9,7 @@
 #include "gateway/worker/stmt.h"
 #include "sql/sql.h"
 
-/* It takes only inserts. `write` returns before they are applied, so a later
+/* It takes only inserts. `write` collects them into batches, so a later
  * call may report their error; `finish` waits for all of them. */
 struct sql_source *gw_direct_source(
     struct arena *a, struct gw_stmt *s, const struct sql_env *env);

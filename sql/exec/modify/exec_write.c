@@ -753,6 +753,8 @@ sql_write_alone(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 
 /* ---- direct loads ---- */
 
+#define PORTION_ROWS 256u
+
 const struct cl_table *
 sql_load_offer(struct sql_source *src, struct sql_load *l)
 {
@@ -823,6 +825,28 @@ step_load(struct sql_exec *x, struct sql_changed *c, struct sql_edit *const *es,
 	return NULL;
 }
 
+/* The source collects its own batches and takes every row. So the writes are
+ * made in small portions, whose memory stays in the processor's cache. */
+static struct err *
+write_to_copy(const struct sql_changed *c, struct arena *a,
+    struct sql_edit **es, uint32_t *n, bool last)
+{
+	struct arena *portion = arena_new(a, "loaded rows");
+
+	do {
+		uint32_t taken = *n < PORTION_ROWS ? *n : PORTION_ROWS;
+		uint32_t left = taken;
+
+		arena_reset(portion);
+		*n -= taken;
+		TRY(sql_write_edits(c->loading, c->load->copy, portion, es,
+		    &left, last && !*n));
+		ASSERT(!left);
+		es += taken;
+	} while (*n);
+	return NULL;
+}
+
 struct err *
 sql_write_batch(struct sql_exec *x, const struct cl_table *t, struct arena *a,
     struct sql_edit **es, uint32_t *n, bool last)
@@ -836,8 +860,7 @@ sql_write_batch(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 	if (c->load && !c->loading && !last)
 		TRY(step_load(x, c, es, *n));
 	if (c->loading)
-		return sql_write_edits(
-		    c->loading, c->load->copy, a, es, n, last);
+		return write_to_copy(c, a, es, n, last);
 	TRY(sql_ties_of(x, t, &ties));
 	return x->src->bit_by_bit && ties && !sql_ties_noted(x) &&
 		       sql_ties_let_alone(ties, es, *n)

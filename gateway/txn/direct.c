@@ -8,12 +8,11 @@
 #include "cluster/carriers.h"
 #include "expr/large.h"
 #include "expr/table.h"
-#include "gateway/kv/batch.h"
+#include "gateway/kv/load_batch.h"
 #include "gateway/kv/load_sort.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/kv/xmin.h"
 #include "gateway/txn/overlay_source.h"
-#include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/usage.h"
 #include "sql/constraint/unique.h"
@@ -46,8 +45,8 @@ struct sender {
 	struct gw_stmt stmt;
 	struct arena *arena; /* of the batch, and of `err` */
 	struct row *given;
-	struct gw_batch_row *rows; /* the same, once they are sent */
 	uint32_t n, cap;
+	struct gw_load_batch sent; /* the same rows, once they are sent */
 	struct err *err;
 };
 
@@ -87,7 +86,8 @@ travel_of(const struct sender *x, const struct cl_catalog *c)
 	const struct cl_shards *m = NULL;
 	bool travels = false;
 
-	for (const struct gw_batch_row *r = x->rows; r < x->rows + x->n; r++) {
+	for (const struct gw_batch_row *r = x->sent.rows;
+	     r < x->sent.rows + x->n; r++) {
 		const struct cl_shard *s;
 
 		if (!m || r->table != r[-1].table) {
@@ -142,10 +142,7 @@ sender_fiber(void *arg)
 	struct sender *x = arg;
 
 	await_shards(x);
-	gw_stmt_progress(&x->stmt);
-	x->err = gw_stmt_check(&x->stmt, x->arena);
-	if (!x->err)
-		x->err = gw_batch_rows_write(&x->stmt, x->arena, x->rows, x->n);
+	x->err = gw_load_batch_send(&x->sent, &x->stmt, x->arena);
 	x->fiber = NULL;
 	cond_broadcast(&x->load->sent);
 }
@@ -166,17 +163,6 @@ duplicate(const struct direct *d, struct arena *a)
 	    a, t, r->pk, r->value, ids, t->n_columns, vals));
 	return t->index ? sql_unique_error(a, d->env, t, vals)
 			: sql_duplicate_error(a, d->env, t, vals);
-}
-
-/* No write has an unknown outcome for the client, since the table is dropped.
- */
-static struct err *
-failure(struct direct *d, struct arena *a, const struct err *e)
-{
-	if (!err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
-		return err_copy(a, e);
-	return gw_stmt_unreached(
-	    d->stmt, a, "A shard's leader did not confirm the loaded rows.");
 }
 
 static bool
@@ -207,7 +193,7 @@ await_idle(struct direct *d, struct arena *a, const struct sender *x)
 		(void)cond_wait(&d->sent, d->stmt->end_us);
 	}
 	gw_stmt_progress(d->stmt);
-	return x->err ? failure(d, a, x->err) : NULL;
+	return x->err ? err_copy(a, x->err) : NULL;
 }
 
 /* If the sender's batch was sent, waits for the outcome and empties it. */
@@ -215,25 +201,17 @@ static struct err *
 collect(struct direct *d, struct arena *a, struct sender *x)
 {
 	struct gw_stmt *s = d->stmt;
-	size_t first = 0;
 
-	if (!x->rows)
+	if (!x->sent.n)
 		return NULL;
 	TRY(await_idle(d, a, x));
 	s->ops->seen = cl_stamp_max(s->ops->seen, x->ops.seen);
-	for (size_t i = 0; i < x->n; i++) {
-		const struct gw_batch_row *r = &x->rows[i];
-
-		if (r->state != GW_ROW_APPLIED)
+	for (size_t i = 0; i < x->n; i++)
+		if (x->sent.rows[i].state != GW_ROW_APPLIED)
 			note_duplicate(d, &x->given[i]);
-		if (i + 1 < x->n && r[1].table == r->table)
-			continue;
-		gw_stats_wrote(s->worker->stats, r->table->id, i + 1 - first);
-		first = i + 1;
-	}
 	x->n = x->cap = 0;
 	x->given = NULL;
-	x->rows = NULL;
+	x->sent = (struct gw_load_batch){.rows = NULL};
 	arena_reset(x->arena);
 	return NULL;
 }
@@ -314,26 +292,22 @@ sort_batch(struct sender *x)
 	}
 }
 
-/* Nodes check and insert sorted keys with one cursor. They would accept a key
- * twice in one proposal, so only one row of each key is pending. */
+/* Nodes check and insert sorted keys with one cursor. */
 static void
 send_batch(struct direct *d)
 {
 	struct sender *x = &d->senders[d->next];
 
-	if (!x->n || x->rows)
+	if (!x->n || x->sent.n)
 		return;
 	sort_batch(x);
-	x->rows = arena_alloc_raw(x->arena, x->n * sizeof *x->rows);
+	x->sent.cap = x->n;
+	x->sent.rows = arena_alloc_raw(x->arena, x->n * sizeof *x->sent.rows);
 	for (uint32_t i = 0; i < x->n; i++) {
 		const struct row *r = &x->given[i];
 
-		x->rows[i] = (struct gw_batch_row){.table = r->from.table,
-		    .pk = r->pk,
-		    .value = r->value,
-		    .cond = CL_COND_ABSENT,
-		    .state = i && same_key(r - 1, r) ? GW_ROW_FALSE
-						     : GW_ROW_PENDING};
+		gw_load_batch_add(
+		    &x->sent, x->arena, r->from.table, r->pk, r->value);
 		if (i + 1 == x->n || r[1].from.table != r->from.table)
 			gw_load_sort_pass(d->held, r->from.table->id, r->pk);
 	}
@@ -452,7 +426,7 @@ write_large(struct direct *d, struct arena *a, const struct sql_writes *large)
 
 	d->stmt->applied = applied;
 	if (e)
-		return failure(d, a, e);
+		return gw_load_error(d->stmt, a, e);
 	for (const struct sql_write *w = large->items;
 	     w < large->items + large->n; w++)
 		if (w->result != SQL_WRITE_DONE)

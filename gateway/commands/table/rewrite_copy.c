@@ -20,14 +20,13 @@
 #include "expr/table.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/table/rewrite_int.h"
-#include "gateway/kv/batch.h"
+#include "gateway/kv/load_batch.h"
 #include "gateway/kv/load_sort.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/source_int.h"
 #include "gateway/task/pause.h"
 #include "gateway/txn/overlay_source.h"
 #include "gateway/txn/temp.h"
-#include "gateway/worker/stats.h"
 #include "gateway/worker/worker.h"
 #include "sql/access/usage.h"
 #include "sql/exec/spill/store.h"
@@ -93,9 +92,9 @@ struct gw_copier {
 	uint32_t n_writes, writes_cap, rows_cap;
 	size_t batch_bytes; /* of its large rows */
 	/* Its *plain* rows, which are sent as they were converted. */
-	struct gw_batch_row *plain;
+	struct gw_load_batch plain;
 	struct copied **plain_rows;
-	uint32_t n_plain, plain_cap, plain_rows_cap;
+	uint32_t plain_rows_cap;
 	size_t
 	    plain_max; /* the bytes of such a row's value; 0: there are none */
 
@@ -113,9 +112,9 @@ reset_batch(struct gw_copier *c)
 	c->writes = NULL;
 	c->batch_bytes = 0;
 	c->rows_cap = c->n_writes = c->writes_cap = 0;
-	c->plain = NULL;
+	c->plain = (struct gw_load_batch){.rows = NULL};
 	c->plain_rows = NULL;
-	c->plain_rows_cap = c->n_plain = c->plain_cap = 0;
+	c->plain_rows_cap = 0;
 }
 
 static void
@@ -276,23 +275,11 @@ log_next(struct gw_copier *c, struct sql_reader *log, struct copied *row)
 
 /* ---- writing a batch ---- */
 
-/* A write with an unknown outcome fails the statement, which drops the table.
- */
-static struct err *
-write_error(struct gw_copier *c, struct err *e)
-{
-	if (!e || !err_is(e, ERRCODE_STATEMENT_COMPLETION_UNKNOWN))
-		return e;
-	TRY(gw_stmt_check(c->stmt, c->batch));
-	return gw_stmt_unreached(c->stmt, c->batch,
-	    "a shard's leader did not confirm the copied rows");
-}
-
 static struct err *
 write_target(struct gw_copier *c, struct sql_write *w, uint32_t n)
 {
-	return n ? write_error(
-		       c, c->target->ops->write(c->target, c->batch, w, n))
+	return n ? gw_load_error(c->stmt, c->batch,
+		       c->target->ops->write(c->target, c->batch, w, n))
 		 : NULL;
 }
 
@@ -352,12 +339,9 @@ write_plain(struct gw_copier *c, struct sql_writes *entries, struct buf *packed)
 	bool decodes =
 	    c->rewrite->open_checks || gw_converter_has_entries(c->converter);
 
-	gw_stmt_progress(c->stmt);
-	TRY(write_error(
-	    c, gw_batch_rows_write(c->stmt, c->batch, c->plain, c->n_plain)));
-	gw_stats_wrote(c->stmt->worker->stats, t->id, c->n_plain);
-	for (uint32_t i = 0; i < c->n_plain; i++) {
-		const struct gw_batch_row *x = &c->plain[i];
+	TRY(gw_load_batch_send(&c->plain, c->stmt, c->batch));
+	for (uint32_t i = 0; i < c->plain.n; i++) {
+		const struct gw_batch_row *x = &c->plain.rows[i];
 		bool applied = x->state == GW_ROW_APPLIED;
 
 		if (applied && !decodes) {
@@ -385,7 +369,7 @@ write_batch(struct gw_copier *c)
 	struct buf packed;
 
 	buf_init(&packed, c->batch);
-	if (c->n_plain)
+	if (c->plain.n)
 		TRY(write_plain(c, &entries, &packed));
 	TRY(write_target(c, c->writes, c->n_writes));
 	for (uint32_t i = 0; i < c->n_writes; i++)
@@ -404,24 +388,15 @@ is_plain(const struct gw_copier *c, const struct cl_table *t, struct str key,
 	       CL_KEY_PREFIX + key.len <= CL_KEY_MAX;
 }
 
-/* Nodes would accept a key twice in one proposal. Equal keys are neighbours. */
 static void
 add_plain(
     struct gw_copier *c, struct copied *row, struct str key, struct str value)
 {
-	uint32_t n = c->n_plain++;
-	bool repeats = n && str_eq(c->plain[n - 1].pk, key);
-
-	c->plain =
-	    arena_more(c->batch, c->plain, n, &c->plain_cap, sizeof *c->plain);
-	c->plain_rows = arena_more(c->batch, c->plain_rows, n,
+	c->plain_rows = arena_more(c->batch, c->plain_rows, c->plain.n,
 	    &c->plain_rows_cap, sizeof(struct copied *));
-	c->plain_rows[n] = row;
-	c->plain[n] = (struct gw_batch_row){.table = c->to,
-	    .pk = arena_str(c->batch, key),
-	    .value = arena_str(c->batch, value),
-	    .cond = CL_COND_ABSENT,
-	    .state = repeats ? GW_ROW_FALSE : GW_ROW_PENDING};
+	c->plain_rows[c->plain.n] = row;
+	gw_load_batch_add(&c->plain, c->batch, c->to, arena_str(c->batch, key),
+	    arena_str(c->batch, value));
 	sql_count_write(c->target, key.len + value.len);
 }
 

@@ -208,6 +208,16 @@ def a_block_is_one_request_a_statement_and_one_entry():
 
 
 @claim
+def an_upsert_by_a_unique_value_locks_its_new_row_once():
+    """One request finds no conflict, one locks the other keys, and one commits."""
+    cluster.query("create table login (id int primary key, mail text unique, n int)")
+    costs(3, 1, "begin", "insert into login values ({n}, 'm{n}', 0) "
+          "on conflict (mail) do update set n = 1", "commit")
+    costs(3, 1, "begin", CLIENT + " on conflict (mail) do update set visits = 1",
+          "commit")
+
+
+@claim
 def rows_in_any_order_are_locked_with_one_request():
     """Each query also reads the rows. A sort takes all of them despite LIMIT."""
     rows = "select id from region order by id desc for update"

@@ -444,6 +444,52 @@ struct finding {
 	struct sql_edit **es;
 };
 
+/* Whether the lookup of this row locks a unique value before the primary key,
+ * and the row's other keys can be locked here without a further request. A
+ * write that locks them itself asks for its parents in the same one. */
+static bool
+locks_value_first(const struct finding *f, const struct sql_edit *e)
+{
+	const struct cl_table *t = f->b->table;
+
+	return !e->on->pkey && !e->on->all && !t->partitioning.strategy &&
+	       (f->batch.n > 1 ? e->order == SQL_IN_GIVEN_ORDER
+			       : !cl_foreign_of(f->b->x->env->catalog, t->id,
+				     &(size_t){0}));
+}
+
+/* The writer of a new row's primary key may yet need the unique value. So the
+ * row waits for that key without its lock on the value, and is then looked up
+ * again. Sets *done unless it has no locks to release, or keeps being
+ * overtaken. */
+static struct err *
+find_one(struct sql_batch *b, struct sql_edit **e,
+    const struct sql_get_req *how, bool *done)
+{
+	struct sql_source *src = b->x->src;
+	struct sql_lock_mark mark =
+	    e[0]->lock_mark ? *e[0]->lock_mark
+			    : sql_lock_mark(src, b->arena, &how->lock);
+
+	for (unsigned waits = 0; mark.savepoint && waits < SQL_BACK_OFFS_MAX;
+	     waits++) {
+		struct err *failed = NULL;
+		bool busy = false;
+
+		TRY(sql_find_met(b->x, b->table, b->arena, e, 1, how));
+		if (!e[0]->old)
+			failed =
+			    sql_lock_new_rows(b, e, 1, &busy, &(bool){true});
+		*done = !busy;
+		if (*done)
+			return failed;
+		sql_unlock_since(src, mark);
+		TRY(sql_lock_new_rows(b, e, 1, NULL, &(bool){true}));
+		sql_unlock_since(src, mark);
+	}
+	return NULL;
+}
+
 /* If the rows are locked in their order, a new one gets its other keys here
  * too. Its write would wait for those with the locks of later rows. */
 static struct err *
@@ -454,8 +500,13 @@ find_some(struct sql_lock_batch *batch, size_t from, size_t n, bool *busy)
 	struct sql_edit **es = f->es + from;
 	struct sql_batch *b = f->b;
 	const struct sql_unique *u = NULL;
+	bool done = false;
 
 	if (!busy && sql_postpone_wait(b, batch, f->es, from))
+		return NULL;
+	if (!busy && n == 1 && locks_value_first(f, es[0]))
+		TRY(find_one(b, es, &how, &done));
+	if (done)
 		return NULL;
 	how.lock.busy = busy;
 	TRY(sql_find_met(b->x, b->table, b->arena, es, (uint32_t)n, &how));

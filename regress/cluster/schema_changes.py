@@ -52,6 +52,46 @@ def the_migration_of_a_killed_gateway_is_undone():
     check(False, "COMMIT succeeded without its gateway")
 
 
+def constraints_of(table):
+    return [name for name, in cluster.query(
+        "select conname from pg_constraint where conrelid = %s::regclass"
+        " and contype <> 'n' order by 1", (table,))]
+
+
+@claim
+def the_new_name_of_a_key_outlasts_the_killed_change_of_its_table():
+    cluster.query("create table keyed (id int primary key)")
+    cur = block(cluster, "alter table keyed add n int", gateway=1)
+    cluster.query("alter index keyed_pkey rename to keyed_id")
+    cur.execute("alter index keyed_id rename to lost")
+    cluster.gateways[1].kill()
+    cluster.query("insert into keyed values (1)")
+    equal(cluster.query("table keyed"), [(1,)])
+    equal(constraints_of("keyed"), ["keyed_id"])
+    cluster.gateways[1].start()
+    cluster.wait_works()
+
+
+@claim
+def a_key_and_another_constraint_never_get_the_same_name():
+    rename = "alter index named_pkey rename to twice"
+    for kind in "check (n > 0)", "unique (n)", "foreign key (n) references named":
+        add = f"alter table named add constraint twice {kind}"
+        for first, second, names in ((rename, add, ["twice"]),
+                                     (add, rename, ["named_pkey", "twice"])):
+            cluster.query("create table named (id int primary key, n int)")
+            cur = block(cluster, first)
+            later = Later(cluster.connect(1), second)
+            check(later.waits(), second)
+            cur.execute("commit")
+            error = later.end()
+            check(error and error.pgcode in ("42710", "42P07"), second, error)
+            equal(constraints_of("named"), names)
+            for c in cur.connection, later.c:
+                c.close()
+            cluster.query("drop table named")
+
+
 @claim
 def a_change_waits_for_a_reader_at_each_worker():
     """Sessions alternate between two workers, and one of those sends the letter."""

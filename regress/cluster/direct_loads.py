@@ -242,6 +242,12 @@ def foreign_keys_are_checked():
     equal(copy(cur, "child", until_direct("child")), None)
     equal(counts("child"), {OLD + ROWS})
     equal(cluster.refusal("delete from kinds where kind = 9").pgcode, "23503")
+    # The validation reads an index whose entries an empty table gets last.
+    cluster.query("create table bare (id int primary key, code int,"
+                  " kind int references kinds, pad text)")
+    last = line(FIRST + ROWS, kind=10)
+    equal(copy(cur, "bare", until_direct("bare", lambda: last)), "23503")
+    equal(copy(cur, "bare", until_direct("bare")), None)
 
 
 @claim

@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)),
 import lib  # noqa: E402
 from browser import Browser  # noqa: E402
 from claims import check, claim, equal, wait_for  # noqa: E402
+from copy_input import Input  # noqa: E402
 
 PASSWORD = "pä:ss wörd"
 MARKUP = "<img src=x onerror=alert(1)><i>'&amp;"
@@ -295,6 +296,32 @@ def a_lock_wait_names_its_blocker_which_can_be_terminated():
     page.sees("[aria-label='Jobs']", "No job is running")
     holder.close()
     waiter.close()
+
+
+@claim
+def a_copy_and_a_load_show_their_progress():
+    def pieces():
+        # The client holds back the last block of 8 kB.
+        yield "1\n" * 700 + "2" + " " * 30000
+        page.sees("[aria-label='Copies'] tr", "COPY FROM", "copied", "700")
+        yield "\n"
+
+    def load():
+        cluster.query("create table made as select n, case when n = 2 then"
+                      " pg_advisory_xact_lock(9)::text end from copied order by n")
+
+    cluster.query("create table copied (n int)")
+    tab("Activity")
+    cursor = cluster.connect().cursor()
+    cursor.copy_expert("copy copied from stdin", Input(pieces()))
+    page.sees("[aria-label='Copies']", "No COPY is running")
+    cursor.execute("select pg_advisory_lock(9)")
+    loading = threading.Thread(target=load, daemon=True)
+    loading.start()
+    page.sees("[aria-label='Jobs'] tr", "CREATE TABLE AS", "700")
+    cursor.connection.close()
+    loading.join(30)
+    page.sees("[aria-label='Jobs']", "No job is running")
 
 
 @claim

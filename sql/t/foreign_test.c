@@ -1,6 +1,8 @@
 /* Foreign keys, where it takes another writer at the right moment, or a limit;
  * what they do otherwise is in regress/sql. */
+#include "cluster/key.h"
 #include "regress/lib/cu.h"
+#include "sql/constraint/position.h"
 #include "sql/exec/exec_int.h"
 #include "sql/t/fixture.h"
 
@@ -212,6 +214,51 @@ validate_reads_each_parent_once(void)
 	}
 }
 
+struct stop {
+	struct sql_position position;
+	struct arena *arena;
+};
+
+static struct err *
+stop_here(struct sql_position *p, struct arena *a, struct str key, uint32_t n)
+{
+	(void)n;
+	p->start =
+	    cl_key_after(CONTAINER(p, struct stop, position)->arena, key);
+	return ERR(a, ERRCODE_QUERY_CANCELED, "stopped");
+}
+
+/* The orphan has the first primary key, and the last value. */
+static void
+validate_continues_at_its_position(void)
+{
+	struct sql_foreign *k;
+	struct fixture f;
+	uint32_t runs = 0;
+	struct err *e;
+
+	fixture_init(&f);
+	fixture_run(&f, "CREATE TABLE p (id int PRIMARY KEY);"
+			"CREATE TABLE c (id int PRIMARY KEY, p int);"
+			"CREATE INDEX i ON c (p);"
+			"INSERT INTO p SELECT generate_series(1, 2500);"
+			"INSERT INTO c SELECT -g, g "
+			"FROM generate_series(1, 2501) g");
+	const struct cl_foreign *key =
+	    fixture_refer(&f, "c", "p", "p", CL_NO_ACTION);
+	struct stop at = {{.passed = stop_here}, f.arena};
+
+	MUST(!sql_foreign_open(f.arena, &f.ex, f.catalog, key, &k));
+	memsource_count_reset(&f.mem);
+	do
+		e = sql_foreign_validate(
+		    f.arena, &f.env, k, &f.mem.source, &at.position);
+	while (err_is(e, ERRCODE_QUERY_CANCELED) && ++runs < 10);
+	CHECK(runs == 2 && f.mem.keys_got == 2501 + 2);
+	CHECK(err_is(e, ERRCODE_FOREIGN_KEY_VIOLATION));
+	fixture_fini(&f);
+}
+
 /* ---- limits ---- */
 
 /* A row that is its own child each time that it has followed itself. */
@@ -248,5 +295,6 @@ CU_MAIN("foreign",
     {"validate_finds_orphans_and_no_others_whoever_writes",
 	validate_finds_orphans_and_no_others_whoever_writes},
     {"validate_reads_each_parent_once", validate_reads_each_parent_once},
+    {"validate_continues_at_its_position", validate_continues_at_its_position},
     {"an_endless_cascade_ends_with_time_or_memory",
 	an_endless_cascade_ends_with_time_or_memory})

@@ -2,10 +2,10 @@
  * LIKE its parent, and then attached. */
 #include "cluster/oid.h"
 #include "cluster/zones.h"
-#include "gateway/commands/index/progress.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/schema/placing.h"
 #include "gateway/schema/sharding.h"
+#include "gateway/task/index_texts.h"
 #include "gateway/task/task.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/system.h"

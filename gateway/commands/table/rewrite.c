@@ -16,6 +16,7 @@
 #include "gateway/schema/pending_int.h"
 #include "gateway/schema/pending_read.h"
 #include "gateway/schema/renumber.h"
+#include "gateway/task/index_texts.h"
 #include "gateway/txn/temp.h"
 #include "sql/constraint/exclusion.h"
 #include "sql/constraint/foreign.h"
@@ -736,11 +737,12 @@ is_maintenance(const struct gw_rewrite *r)
 static struct str
 command_of(const struct gw_rewrite *r)
 {
-	return r->added       ? STR("CREATE INDEX")
-	       : r->reindexes ? STR("REINDEX")
-	       : r->loads     ? STR("COPY")
-	       : r->forced    ? STR("VACUUM FULL")
-			      : STR("ALTER TABLE");
+	return r->added                        ? GW_REWRITE_FOR_INDEX
+	       : r->reindexes                  ? GW_REWRITE_FOR_REINDEX
+	       : r->keys_added && !r->computes ? GW_REWRITE_FOR_KEY
+	       : r->loads                      ? STR("COPY")
+	       : r->forced                     ? STR("VACUUM FULL")
+					       : STR("ALTER TABLE");
 }
 
 /* The rewrite reads every row, whatever the session's role and consistency

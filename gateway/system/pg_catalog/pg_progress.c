@@ -6,12 +6,12 @@
 #include "cluster/entry_table.h"
 #include "cluster/oid.h"
 #include "cluster/roles.h"
-#include "gateway/commands/index/progress.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/session/identity.h"
 #include "gateway/system/caller.h"
 #include "gateway/system/skaidb/facts.h"
 #include "gateway/task/ended.h"
+#include "gateway/task/index_texts.h"
 #include "gateway/task/stored.h"
 
 /* How long the list waits for the worker's catalog to catch up. */

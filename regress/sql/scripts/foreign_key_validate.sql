@@ -78,3 +78,9 @@ alter table line add constraint k foreign key (pid) references parts;
 -- The missed values do not fit in memory.
 create table nobody (id int primary key);
 alter table line add constraint k foreign key (pid) references nobody;
+
+-- A table without a primary key, loaded in the order of its first column.
+create table bare (id int not null, pid int);
+insert into bare select g, g from generate_series(1, 3001) g;
+alter table bare add foreign key (pid) references p;
+alter table bare add foreign key (id) references p;

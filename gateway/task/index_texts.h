@@ -1,7 +1,7 @@
 /* The texts in a task from which pg_stat_progress_create_index tells the
  * command. Users also read them in skaidb.jobs. */
-#ifndef GATEWAY_COMMANDS_INDEX_PROGRESS_H
-#define GATEWAY_COMMANDS_INDEX_PROGRESS_H
+#ifndef GATEWAY_TASK_INDEX_TEXTS_H
+#define GATEWAY_TASK_INDEX_TEXTS_H
 
 #include "base/str.h"
 

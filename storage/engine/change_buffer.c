@@ -9,6 +9,7 @@
 #include "base/mutate.h"
 #include "base/probe.h"
 #include "storage/engine/cold_indexes.h"
+#include "storage/engine/packs.h"
 #include "storage/engine/prefetch.h"
 
 #define LOWER_GUARD STR("i\0")
@@ -366,6 +367,7 @@ merge_job(struct kv *kv, void *arg)
 	bool more;
 
 	m->bytes = m->records = m->entries = 0;
+	st_packer_keep_packs(kv, KV_INDEX);
 	if (kv_is_disk_bound(kv))
 		prefetch_pages(kv, c, m);
 	more = kv_seek(c, m->after, &k, &v);

@@ -188,8 +188,8 @@ static void
 store_edit(struct st_packer *x, struct packed_file *pf)
 {
 	const struct draft *d = &pf->draft;
-	bool splits = d->must_split || !pf->in_run ||
-		      d->changes * PACK_RECORDS_MIN < d->n;
+	bool dense = pf->keeps_packs || d->changes * PACK_RECORDS_MIN >= d->n;
+	bool splits = d->must_split || !pf->in_run || !dense;
 
 	st_note_edit(x, pf->file, key_at(d, d->highest));
 	x->packs_changed++;

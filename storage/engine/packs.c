@@ -223,7 +223,7 @@ static void
 reset_file(struct packed_file *pf, enum kv_file f)
 {
 	pf->file = f;
-	pf->in_run = false;
+	pf->in_run = pf->keeps_packs = false;
 	pf->pause = pf->backoff = pf->marked = 0;
 	pf->reader.cursor = pf->writer.cursor = NULL;
 	pf->reader.is_pack = pf->writer.is_pack = false;
@@ -259,6 +259,14 @@ kv_expect_run(struct kv *kv, enum kv_file f, uint32_t n)
 	if (least)
 		x->files[f].in_run =
 		    n >= least && !atomic_load(&x->packs->losers);
+}
+
+void
+st_packer_keep_packs(struct kv *kv, enum kv_file f)
+{
+	kv_expect_run(kv, f, UINT32_MAX);
+	if (kv->packer)
+		kv->packer->files[f].keeps_packs = true;
 }
 
 void

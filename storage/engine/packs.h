@@ -37,6 +37,10 @@ void st_packer_finish(struct st_packer *x);
 /* After the commit or the rollback. */
 void st_packer_end(struct st_packer *x, bool committed);
 
+/* In a job: as kv_expect_run for a long run, but even a single change leaves
+ * its pack whole. That suits pages which are read only to be written again. */
+void st_packer_keep_packs(struct kv *kv, enum kv_file f);
+
 /* Two jobs conflict if they change one pack, even for different keys. So after
  * repeated failures this returns true, and sets *job to one that unpacks a pack
  * which the last attempt has met. The engine runs those once each, and then

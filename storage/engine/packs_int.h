@@ -106,7 +106,7 @@ struct finder {
 struct packed_file {
 	enum kv_file file;
 	uint64_t version; /* it counts the job's writes of packs */
-	bool in_run;
+	bool in_run, keeps_packs;
 	/* After a run that was too short, so many puts start none. */
 	uint32_t pause, backoff;
 	uint32_t marked; /* an id that is known to have its marker; or 0 */

@@ -568,7 +568,6 @@ gw_rewrite_precedes_key(const struct gw_change *ch, const struct gw_rewrite *r,
 	       (!key || cl_index_oid(x) < cl_index_oid(key));
 }
 
-/* The new table is empty, so the index is complete from the start. */
 static struct err *
 create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
     struct cl_object o)
@@ -591,14 +590,7 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 		gw_index_follow_collations(ch, t, x);
 	if (old && (r->drops_key || r->keys_added))
 		x->precedes_pkey = gw_rewrite_precedes_key(ch, r, x);
-	x->id = o.id = cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
-	gw_index_define_terms(ch, t, x);
-	x->table = t->id;
-	x->version = 0;
-	x->oid = 0;
-	o.unnamed = true;
-	cl_ddl_create(ch->ddl, &o);
-	r->indexes[r->n_indexes++] = (struct gw_rewrite_index){old, o.id};
+	gw_rewrite_add_index(ch, r, t, &o, reads_requested(r, x));
 	return NULL;
 }
 

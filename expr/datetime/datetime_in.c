@@ -844,14 +844,10 @@ static void
 begin(struct reader *r, struct arena *a, const struct ex_env *env,
     enum dt_target target)
 {
-	/* A copy is faster than the string instruction that would clear it. */
-	static const struct reader blank;
-
-	memcpy(r, &blank, sizeof *r);
-	r->arena = a;
-	r->env = env;
-	r->time_only = target == DT_T_TIME || target == DT_T_TIMETZ;
-	r->needs_zone = target != DT_T_DATE && target != DT_T_TIMESTAMP;
+	*r = (struct reader){.arena = a,
+	    .env = env,
+	    .time_only = target == DT_T_TIME || target == DT_T_TIMETZ,
+	    .needs_zone = target != DT_T_DATE && target != DT_T_TIMESTAMP};
 }
 
 struct err *

@@ -183,8 +183,15 @@ int_out(struct buf *b, const struct ex_env *env, struct val v)
 		buf_u8(b, '-');
 	to = buf_reserve(b, digits);
 	b->len += digits;
-	for (; digits; m /= 10)
-		to[--digits] = (char)('0' + m % 10);
+	/* Each division waits for the previous one, so it takes two digits. */
+	for (; digits > 1; m /= 100) {
+		unsigned pair = (unsigned)(m % 100);
+
+		to[--digits] = (char)('0' + pair % 10);
+		to[--digits] = (char)('0' + pair / 10);
+	}
+	if (digits)
+		to[0] = (char)('0' + m);
 }
 
 /* What is gone has only its number left. */

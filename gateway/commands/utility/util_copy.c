@@ -195,14 +195,20 @@ is_integer(struct str s)
 
 /* The time of a sample may be a number of milliseconds since 1970. */
 static struct err *
-text_value(struct copy_from *c, const struct field_plan *plan, struct val *out)
+sample_time(struct copy_from *c, uint32_t type, struct val *out)
 {
-	if (!plan->is_sample_time || !is_integer(c->text))
-		return ex_in(c->line, &c->p->ex, plan->type, plan->input_typmod,
-		    c->text, out);
 	TRY(ex_in(c->line, &c->p->ex, EX_INT8, -1, c->text, out));
-	out->type = plan->type;
+	out->type = type;
 	return ex_time_of_unix_ms(c->line, out->u.i, &out->u.i);
+}
+
+/* copy_data has checked the encoding of the input, but an escape sequence may
+ * stand for any byte. */
+static struct err *
+check_escapes(struct copy_from *c, struct str text)
+{
+	return ex_charset_decode(
+	    c->line, ex_charset_find(STR("UTF8")), text, &text);
 }
 
 /* An open table's column without a type becomes text with its first value. */
@@ -223,7 +229,6 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 {
 	const struct cl_column *col = c->cols[i];
 	const struct field_plan *plan = &c->fields[i];
-	struct str text = f->bytes;
 
 	val_set_null(out, plan->type);
 	if (!c->format.opts.binary)
@@ -240,13 +245,14 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 		    c->line, c->format.charset, plan->type, f->bytes, out));
 		TRY(ex_xml_check_received(c->line, &c->p->ex, *out));
 	} else {
-		/* copy_data has checked the rest of the input. */
 		if (f->escaped)
-			TRY(ex_charset_decode(c->line,
-			    ex_charset_find(STR("UTF8")), text, &text));
+			TRY(check_escapes(c, f->bytes));
 		c->column = col;
-		c->text = text;
-		TRY(text_value(c, plan, out));
+		c->text = f->bytes;
+		TRY(plan->is_sample_time && is_integer(f->bytes)
+			? sample_time(c, plan->type, out)
+			: ex_in(c->line, &c->p->ex, plan->type,
+			      plan->input_typmod, f->bytes, out));
 	}
 	if (c->types && c->types[col - c->table->columns])
 		return ex_in(c->line, &c->p->ex,

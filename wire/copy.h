@@ -66,7 +66,8 @@ struct str wire_copy_in_raw(const struct wire_copy_in *in);
  * nothing in the other formats. */
 void wire_copy_out_begin(struct buf *b, const struct wire_copy_opts *o);
 void wire_copy_out_end(struct buf *b, const struct wire_copy_opts *o);
-/* Appends one row: in text and CSV a line, with its newline. */
+/* Appends one row: in text and CSV a line, with its newline. That is fastest if
+ * the fields' bytes follow each other in memory. */
 void wire_copy_out_line(struct buf *b, const struct wire_copy_opts *o,
     const struct wire_copy_field *fields, uint32_t n);
 

@@ -241,15 +241,19 @@ random_values_are_escaped_and_read_back(void)
 
 	srand((unsigned)cu_seed());
 	for (int round = 0; round < 10000; round++, arena_reset(a)) {
-		struct wire_copy_field f[2] = {
-		    {.bytes = random_value(a, below(round % 50 ? 30 : 10000))},
-		    {.bytes = random_value(a, below(30))}};
+		struct str both =
+		    random_value(a, below(round % 50 ? 60 : 10000));
+		size_t cut = below((unsigned)both.len + 1);
+		struct wire_copy_field f[2] = {{.bytes = str_of(both.p, cut)},
+		    {.bytes = str_skip(both, cut)}};
 		struct wire_copy_opts o;
 		struct buf got, want;
 		struct err *e;
 
 		wire_copy_defaults(&o, below(2));
 		o.delimiter = "\t,\1\v"[below(4)];
+		if (!below(4))
+			f[1].bytes = arena_str(a, f[1].bytes);
 		buf_init(&got, a);
 		buf_init(&want, a);
 		wire_copy_out_line(&got, &o, f, 2);

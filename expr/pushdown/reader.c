@@ -240,6 +240,8 @@ is_in_place(const struct column *col, struct str bytes)
 {
 	if (col->is_text)
 		return is_short_ascii(bytes) || str_utf8(bytes, NULL);
+	if (col->oid == EX_UUID)
+		return bytes.len == (size_t)col->type->len;
 	if (col->oid == EX_VECTOR || col->oid == EX_HALFVEC)
 		return ex_vec_is_valid(col->oid, bytes);
 	return col->oid == EX_NUMERIC && num_check(bytes);

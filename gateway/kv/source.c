@@ -1,6 +1,7 @@
 #include "gateway/kv/source_int.h"
 
 #include "base/mutate.h"
+#include "base/not_zeroed.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/chunk.h"
 #include "cluster/row.h"
@@ -244,14 +245,14 @@ check_fields(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 	bool exceeded = false;
 
 	for (uint32_t i = 0; i < what->n_columns; i++) {
-		struct val v = vals[i];
+		struct val v NOT_ZEROED;
 
-		if (!v.null && ex_may_hold_records(v.type) && !in->own &&
-		    needs_all_fields(src->stmt, in))
-			TRY(ex_records_edit(a, count_fields_ev,
-			    &(struct field_count){
-				src->stmt->catalog, &exceeded},
-			    &v));
+		if (!ex_may_hold_records(vals[i].type) || vals[i].null ||
+		    in->own || !needs_all_fields(src->stmt, in))
+			continue;
+		v = vals[i];
+		TRY(ex_records_edit(a, count_fields_ev,
+		    &(struct field_count){src->stmt->catalog, &exceeded}, &v));
 	}
 	return exceeded && !mutate("later_field_unnoticed") &&
 		       may_have_layouts(src->stmt, what->table->id)

@@ -4,6 +4,7 @@
 #include "base/not_zeroed.h"
 #include "expr/domain.h"
 #include "expr/index.h"
+#include "expr/record/layout.h"
 #include "expr/scalar/lsn.h"
 #include "expr/scalar/reg.h"
 #include "sql/bind/check.h"
@@ -29,7 +30,22 @@ struct sql_table_checks {
 	struct arena *scratch;    /* reset for each row */
 	struct sql_table_checks *next;
 	struct generation *generated; /* by column; or NULL */
+	bool plain_columns;
 };
+
+static bool
+has_plain_columns(const struct cl_table *t)
+{
+	for (uint32_t i = 0; i < t->n_columns; i++) {
+		const struct cl_column *c = &t->columns[i];
+
+		if (c->generated || c->domain || c->type == EX_PG_LSN ||
+		    sql_column_is_computed(t, c) ||
+		    ex_may_hold_records(c->type))
+			return false;
+	}
+	return !t->open;
+}
 
 static struct sql_table_checks *
 state_of(struct sql_exec *x, const struct cl_table *t)
@@ -41,9 +57,18 @@ state_of(struct sql_exec *x, const struct cl_table *t)
 	if (!c) {
 		c = NEW(x->arena, struct sql_table_checks);
 		*c = (struct sql_table_checks){t, .next = x->checks};
+		c->plain_columns = has_plain_columns(t);
 		x->checks = c;
 	}
 	return c;
+}
+
+/* A statement may write to so many partitions that finding the answer would
+ * cost more than it saves. */
+bool
+sql_has_plain_columns(struct sql_exec *x, const struct cl_table *t)
+{
+	return !t->partitioning.parent && state_of(x, t)->plain_columns;
 }
 
 static struct err *

@@ -7,6 +7,9 @@
 
 struct sql_exec;
 
+/* True only if sql_fit_row, sql_compute_generated and sql_check_domains have
+ * nothing to do for any row of the table. */
+bool sql_has_plain_columns(struct sql_exec *x, const struct cl_table *t);
 /* Rows are values by position in the table's columns. This tests the values
  * that the change converts to a domain, and not those that it keeps from `old`
  * (NULL for a new row) or copies from a column of the same domain. */

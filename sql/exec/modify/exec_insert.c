@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "expr/load_key.h"
 #include "expr/table.h"
+#include "expr/val_set.h"
 #include "sql/bind/modify/series_rules.h"
 #include "sql/constraint/lock_order.h"
 #include "sql/exec/batch/lookahead.h"
@@ -327,7 +328,7 @@ fill_hidden(struct sql_exec *x, const struct cl_table *t, struct arena *a,
 			x->src->ops->hidden_key(x->src, t, &block, &counter);
 			vals[i] = ex_block_value(a, t->columns[i].type, block);
 		} else if (t->columns[i].id == t->pkey[1]) {
-			vals[i] = val_int(EX_INT4, (int32_t)counter);
+			val_set_int(&vals[i], EX_INT4, (int32_t)counter);
 		}
 	}
 }
@@ -340,9 +341,11 @@ check_row(struct sql_exec *x, const struct sql_change *ch,
 	const struct cl_table *t = ch->table;
 	size_t bytes;
 
-	TRY(sql_fit_row(x, t, a, NULL, e->next));
-	TRY(sql_compute_generated(x, t, NULL, a, e->next));
-	TRY(sql_check_domains(x, ch, NULL, e->next));
+	if (!sql_has_plain_columns(x, t)) {
+		TRY(sql_fit_row(x, t, a, NULL, e->next));
+		TRY(sql_compute_generated(x, t, NULL, a, e->next));
+		TRY(sql_check_domains(x, ch, NULL, e->next));
+	}
 	TRY(sql_check_policies(x, ch, SQL_CHECK_INSERTED, a, e->next));
 	TRY(sql_check_not_null(x, t, e->next));
 	/* With ON CONFLICT, only once the row is known to be inserted. */
@@ -591,9 +594,9 @@ insert_row(struct insert *in, const struct val *src)
 
 	arena_reset(in->node.scratch);
 	ctx = sql_ctx(x, in->node.scratch, src, ch->n_targets);
-	vals = NEW_N(in->node.scratch, struct val, n + 1);
+	vals = arena_alloc_raw(in->node.scratch, n * sizeof *vals);
 	for (uint32_t i = 0; i < n; i++) {
-		vals[i] = val_null(ch->table->columns[i].type);
+		val_set_null(&vals[i], ch->table->columns[i].type);
 		if (in->defaults[i])
 			TRY(ex_eval(&ctx, in->defaults[i], &vals[i]));
 	}

@@ -130,6 +130,27 @@ def a_write_that_commits_during_the_statement_gets_its_key() -> None:
 
 
 @claim
+def writers_continue_during_a_rewrite_that_follows_the_scan() -> None:
+    """The index's function stops the copy at one row, until the test unlocks it."""
+    with cluster() as c, ThreadPoolExecutor() as pool:
+        c.query("create function gate(n int) returns int immutable language plpgsql"
+                " as $$begin if n = 9 then perform pg_advisory_xact_lock_shared(1);"
+                " end if; return n; end$$")
+        create(c, "t")
+        c.query("create index on t (gate(n))")
+        writer = c.connect().cursor()
+        load(writer, "t", range(ROWS))
+        writer.execute("update t set id = -5 where id = 7; select pg_advisory_lock(1)")
+        alter = pool.submit(c.query, "alter table t add primary key (id)")
+        wait_for(lambda: c.query("select from pg_locks where not granted"), 30,
+                 "it copies")
+        writer.execute("set lock_timeout = '10s'; insert into t values (-6, 0)")
+        writer.execute("select pg_advisory_unlock(1)")
+        alter.result()
+        equal(c.query("select id from t where id < 0 order by id"), [(-6,), (-5,)])
+
+
+@claim
 def an_older_snapshot_does_not_read_by_the_key() -> None:
     with cluster() as c:
         create(c, "t")

@@ -2,6 +2,7 @@
  * one transaction of schema changes (pending.h), which undoes them on failure.
  */
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
@@ -11,6 +12,7 @@
 #include "gateway/commands/table/alter.h"
 #include "gateway/commands/table/rewrite_load_key.h"
 #include "gateway/kv/source.h"
+#include "gateway/lock/rowlocks.h"
 #include "gateway/routine/maintenance.h"
 #include "gateway/schema/empty.h"
 #include "gateway/schema/pending_int.h"
@@ -551,25 +553,45 @@ decide_adopt(struct gw_change *ch, void *arg)
 	return NULL;
 }
 
-/* Sets x->in_place if it has added the key. Otherwise the rewrite follows. */
 static struct err *
-add_key_in_place(struct running *x)
+verify_keys(struct running *x)
 {
 	struct arena *a = x->r->arena;
 
-	if (!gw_load_key_is_wanted(x->stmt, x->r))
+	x->task->info.phase = STR("waiting for writers");
+	TRY(await_writes(x));
+	x->task->info.phase = STR("checking keys");
+	if (mutate("load_key_unverified"))
 		return NULL;
+	return gw_load_key_verify(gw_stmt_source(x->stmt, a, &x->env), a,
+	    cl_catalog_table(x->env.catalog, x->r->bound->id), &x->in_place);
+}
+
+/* Sets x->in_place if it has added the key. Otherwise the rewrite follows, and
+ * an online one lets the writers return first. */
+static struct err *
+add_key_in_place(struct running *x)
+{
+	struct gw_stmt *s = x->stmt;
+	uint32_t mark, savepoint;
+
+	if (!gw_load_key_is_wanted(s, x->r))
+		return NULL;
+	mark = gw_pending_mark(s->pending);
+	savepoint = s->locks ? gw_rowlocks_savepoint(s->locks) : 0;
 	TRY(change(x, decide_hold_in_place));
 	if (!x->in_place)
 		return NULL;
-	x->online = false;
-	TRY(stop_writers(x));
-	x->task->info.phase = STR("checking keys");
-	if (!mutate("load_key_unverified"))
-		TRY(gw_load_key_verify(gw_stmt_source(x->stmt, a, &x->env), a,
-		    cl_catalog_table(x->env.catalog, x->r->bound->id),
-		    &x->in_place));
-	return x->in_place ? change(x, decide_adopt) : NULL;
+	TRY(verify_keys(x));
+	CODE_PROBE("load_keys_adopted", x->in_place);
+	CODE_PROBE("load_keys_refuted", !x->in_place);
+	if (x->in_place)
+		return change(x, decide_adopt);
+	if (!x->online)
+		return NULL;
+	TRY(gw_pending_cut(s->pending, x->r->arena, mark));
+	gw_pending_unlock_readers(s->pending, savepoint);
+	return NULL;
 }
 
 /* ---- foreign keys on changed columns ---- */

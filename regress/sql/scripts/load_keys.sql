@@ -169,3 +169,15 @@ alter table v add primary key (id);
 select count(*) from v;
 alter table w add primary key (id);
 select id from w order by id limit 3;
+
+-- Rows move between partitions whose hidden keys have different types.
+create table m (id uuid not null, n int, note text) partition by range (n);
+create table m1 partition of m for values from (1) to (1000);
+create table m2 (note text, n int not null, id uuid not null);
+alter table m attach partition m2 for values from (1000) to (2000);
+select fill('m1', 'lpad(g::text, 32, ''0'')::uuid');
+update m set n = n + 1000 where n < 4;
+update m set n = 700 where n = 1002;
+select tableoid::regclass, * from m where n > 599 order by n;
+alter table m add primary key (id, n);
+select count(*) from m;

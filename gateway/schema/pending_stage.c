@@ -200,14 +200,16 @@ number_holds(struct staging *x)
 }
 
 /* Both definitions in a table's hold get the same name for its key, so that
- * they follow the committed one. The view may show another by now. */
+ * they follow the committed one. The view may show another by now. A key that
+ * the transaction has added has no committed name. */
 static void
 keep_key_name(struct gw_change *ch, const struct cl_hold *h, struct cl_table *t)
 {
 	struct cl_object before;
 
 	if (cl_has_level(ch->stored, CL_FEATURE_LOCK_RULES) &&
-	    !cl_object_decode(ch->own, CL_TABLE, h->id, h->before, &before))
+	    !cl_object_decode(ch->own, CL_TABLE, h->id, h->before, &before) &&
+	    cl_table_has_key(&before.u.table))
 		cl_key_name_copy(t, &before.u.table);
 }
 

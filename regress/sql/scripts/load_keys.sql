@@ -107,6 +107,17 @@ select * from g where id > 599 order by id;
 rollback;
 insert into g values (1, 0, 'twin');
 select * from g where id = 1 order by n;
+delete from g where note = 'twin';
+begin;
+alter table g add constraint first_name primary key (id);
+alter table g add extra int;
+savepoint s;
+alter index first_name rename to second_name;
+rollback to s;
+select conname from pg_constraint where conrelid = 'g'::regclass and contype = 'p';
+alter table g rename constraint first_name to third_name;
+commit;
+insert into g values (1);
 
 -- A unique index whose entries would begin with the key, and a covering one.
 create table h (id int not null, n int, note text, unique (n, id));

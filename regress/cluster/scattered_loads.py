@@ -229,6 +229,21 @@ def a_sorted_rewrite_reports_a_duplicate_key() -> None:
 
 
 @claim
+def a_bulk_write_waits_only_for_locks_on_its_rows() -> None:
+    insert = ("set lock_timeout = '200ms';"
+              "insert into {} select generate_series(1, 1000)")
+    with Cluster(nodes=1, gateways=1, groups=1) as c:
+        c.query("create table t (n int primary key);"
+                "create table u (like t including all)")
+        cur = c.connect().cursor()
+        cur.execute("begin; insert into t values (500)")
+        equal(c.refusal(insert.format("u")), None)
+        equal(c.refusal(insert.format("t")).pgcode, "55P03")
+        cur.execute("commit")
+        equal(c.query("select n from t"), [(500,)])
+
+
+@claim
 def the_build_of_an_inverted_index_reads_its_postings_once() -> None:
     """A long key makes 40 MB of postings from 2 MB of rows."""
     rows, terms = 4000, 20

@@ -11,6 +11,7 @@
 #include "expr/index.h"
 #include "expr/large.h"
 #include "expr/pushdown/conversion.h"
+#include "expr/pushdown/reader.h"
 #include "expr/pushdown/sandboxed.h"
 #include "expr/table.h"
 #include "storage/runtime/catalog.h"
@@ -41,6 +42,7 @@ struct copy {
 	struct arena *arena, *batch, *scratch; /* below a root */
 	struct ex_env env;
 	struct ex_converter converter;
+	struct ex_reader *reader;
 	struct ex_sandbox *sandbox; /* or NULL */
 	uint64_t row_begun_us;
 
@@ -111,9 +113,11 @@ compute_row(
 	const struct ex_converter *v = &c->converter;
 	struct arena *a = c->scratch;
 	struct val *old = NEW_N(a, struct val, v->n_reads);
+	struct cl_row_head head;
 
-	TRY(ex_table_read_stored(
-	    a, v->from, stored.key, stored.value, v->reads, v->n_reads, old));
+	if (!cl_row_head(stored.value, &head))
+		return ERR(a, ERRCODE_DATA_CORRUPTED, "malformed row");
+	TRY(ex_reader_read(c->reader, a, stored.key, stored.value, old));
 	TRY(ex_convert_values(v, a, old, vals));
 	TRY(ex_convert_check(v, a, *vals));
 	return ex_convert_encode(v, a, *vals, &new->key, &new->value);
@@ -296,6 +300,8 @@ prepare(struct copy *c, struct st_inserts *empty)
 		return ERR(c->arena, ERRCODE_UNDEFINED_TABLE,
 		    "the table was dropped while the statement ran");
 	TRY(ex_converter_open(c->arena, catalog, &c->env, def, &c->converter));
+	c->reader = ex_reader_new(c->arena, c->converter.from,
+	    c->converter.reads, c->converter.n_reads, NULL);
 	*empty = (struct st_inserts){.page = c->page,
 	    .catalog = catalog,
 	    .placement =

@@ -9,6 +9,8 @@
 
 /* How long CL_PRESENT_UNLOCKED waits for a lock before it passes. */
 #define SEARCH_US 20000u
+/* A write of so many rows first looks whether its table has any row lock. */
+#define BULK_WRITES 256u
 
 /* Whether the proposal's CL_WRITE_LOCKs are those of an index backfill, which
  * checks row versions. The locks on parent keys that are being removed come
@@ -162,11 +164,47 @@ pass_after_searches(struct st_node *n, struct arena *a, struct st_row_pass *p,
 	return pass(n, a, p, m, false, deadline_us);
 }
 
+/* Returns false if the proposal has keys of several tables. */
+static bool
+has_one_table(const struct cl_propose *m, struct str table)
+{
+	for (uint32_t i = 0; i < m->n_conds; i++)
+		if (!str_has_prefix(m->conds[i].key, table))
+			return false;
+	for (uint32_t i = 0; i < m->n_writes; i++)
+		if (!str_has_prefix(m->writes[i].key, table))
+			return false;
+	return true;
+}
+
+/* A write that meets no lock needs no place in the lock table, because later
+ * row locks wait for its key locks. A load always has other locks beside it,
+ * such as that of its own schema change. */
+static bool
+may_meet_locks(
+    struct st_node *n, const struct st_row_pass *p, const struct cl_propose *m)
+{
+	struct st_locks *locks = &n->rowlocks->locks;
+	struct st_locked_key found;
+	struct str table;
+
+	if (!st_rowlocks_count(n) && !n->rowlocks->n_barriers)
+		return false;
+	if (m->n_writes < BULK_WRITES || locks->n_wants > m->n_writes ||
+	    !list_empty(&locks->sets))
+		return true;
+	table = str_of(m->writes->key.p, sizeof(uint32_t));
+	return !has_one_table(m, table) ||
+	       st_barriers_block(n, &p->by, m->writes->key, CL_ROW_UPDATE) ||
+	       (st_locks_list(locks, table, &found, 1) &&
+		   !mutate("bulk_write_passes_locks"));
+}
+
 bool
 st_rowlocks_pass(struct st_node *n, struct arena *a, struct st_row_pass *p,
     const struct cl_propose *m, uint64_t deadline_us)
 {
-	if ((st_rowlocks_count(n) || n->rowlocks->n_barriers) &&
+	if (may_meet_locks(n, p, m) &&
 	    !pass_after_searches(n, a, p, m, deadline_us))
 		return false;
 	st_watch_mark(n, a, m);

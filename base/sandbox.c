@@ -229,6 +229,12 @@ sandbox_get_error(struct arena *a, struct cur *reply)
 
 /* ---- the child ---- */
 
+/* The longest tick of sandbox_coarse_ms. */
+#define TICK_MS 10u
+
+/* When sandbox_step has set the timer; 0 if it has been set otherwise since. */
+static uint64_t stepped_ms;
+
 /* 0 stops the timer. */
 static void
 set_timer(uint64_t ms)
@@ -236,14 +242,21 @@ set_timer(uint64_t ms)
 	const struct itimerval limit = {
 	    .it_value = {(time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000)}};
 
+	stepped_ms = 0;
 	(void)setitimer(ITIMER_PROF, &limit, NULL);
 }
 
+/* A system call costs as much as a short step, so the steps of one tick share a
+ * timer that is longer by that tick. */
 void
 sandbox_step(void)
 {
-	if (step_ms)
-		set_timer(step_ms);
+	uint64_t now_ms = step_ms ? sandbox_coarse_ms() : 0;
+
+	if (!step_ms || now_ms == stepped_ms)
+		return;
+	set_timer(step_ms + TICK_MS);
+	stepped_ms = now_ms;
 }
 
 uint64_t
@@ -294,8 +307,10 @@ sandbox_short_step(uint32_t us)
 {
 	const struct itimerval limit = {.it_value = {0, us}};
 
-	if (role == CHILD)
+	if (role == CHILD) {
+		stepped_ms = 0;
 		(void)setitimer(ITIMER_PROF, &limit, NULL);
+	}
 }
 
 static struct str

@@ -120,6 +120,16 @@ sorter_admits(const struct sorter *s, struct str key)
 	return !s->bounded || str_cmp(key, buf_view(&s->bound)) < 0;
 }
 
+/* Unlike arena_more, this does not touch pages that may never be used. */
+static void
+grow_items(struct sorter *s)
+{
+	ASSERT(s->cap <= UINT32_MAX / 2);
+	s->cap = s->cap ? 2 * s->cap : 8;
+	s->items = arena_grow(s->arena, s->items, s->n * sizeof *s->items,
+	    s->cap * sizeof *s->items);
+}
+
 struct err *
 sorter_add(struct sorter *s, struct str key, struct str value)
 {
@@ -133,8 +143,8 @@ sorter_add(struct sorter *s, struct str key, struct str value)
 		memcpy(record + KEY_LEN, key.p, key.len);
 	if (value.len)
 		memcpy(record + KEY_LEN + key.len, value.p, value.len);
-	s->items =
-	    arena_more(s->arena, s->items, s->n, &s->cap, sizeof *s->items);
+	if (s->n == s->cap)
+		grow_items(s);
 	s->items[s->n++] =
 	    (struct sort_item){0, record + KEY_LEN, len, (uint32_t)value.len};
 	return s->top && s->n >= 2 * (uint64_t)s->top + TOP_SLACK

@@ -104,15 +104,14 @@ run_length(const struct st_index_writes *w, struct kv *kv, uint32_t first)
 	return end - first < RUN_MIN ? 0 : end - first;
 }
 
-/* Declares the run that begins at `first`, if any. Returns the position at
- * which to look for the next one. */
+/* Declares the run that begins at `first`, if any. Returns its length. */
 static uint32_t
 declare_run(const struct st_index_writes *w, struct kv *kv, uint32_t first)
 {
 	uint32_t n = kv->buffered.diverts ? 0 : run_length(w, kv, first);
 
 	kv_expect_run(kv, KV_INDEX, n);
-	return first + (n ? n : RUN_MIN);
+	return n;
 }
 
 void
@@ -131,8 +130,14 @@ st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 			st_entry_batch_step(&batch);
 		else
 			st_change_buffer_route(kv, x->key, !is_put(x));
-		if (i == next_run)
-			next_run = declare_run(w, kv, i);
+		if (i == next_run) {
+			uint32_t n = declare_run(w, kv, i);
+
+			next_run = i + (n ? n : RUN_MIN);
+			/* A run needs no page but its first. */
+			if (ahead < i + n)
+				ahead = i + n;
+		}
 		while (!batch.measures && kv_look_ahead(kv, &ahead, i, w->n))
 			if (!kv->buffered.diverts ||
 			    !(kv->buffered.removes || is_put(&w->list[ahead])))

@@ -1152,10 +1152,14 @@ st_fill_note_cleared(struct st_group *g, const uint32_t *indexes, uint32_t n)
 		    cl_catalog_index(g->node->catalog.snap, indexes[i]);
 
 		/* Only postings exceed a job's budget. */
-		if (def && !def->inverted)
-			resume(g, def->id, SLOT_DEFERRED, true);
-		else
+		if (!def || def->inverted) {
 			note_cleared(g, indexes[i]);
+			continue;
+		}
+		LOG(g->node->world, LOG_TRACE, "index", "deferred",
+		    "index=%u placement=%u slot=%u", def->id, g->gid.placement,
+		    g->gid.slot);
+		resume(g, def->id, SLOT_DEFERRED, true);
 	}
 	st_index_health_check(g->node);
 }

@@ -139,7 +139,7 @@ struct job {
 	size_t bytes;    /* of the entries, and the rows they change */
 	uint32_t n_changes;
 	uint64_t dropped; /* tombstones; filled by the job */
-	uint64_t postings_max, deferred_bytes_max;
+	uint64_t postings_max, deferred_rows_min, deferred_bytes_max;
 	struct st_postings_budget postings; /* filled by the job */
 };
 
@@ -347,6 +347,7 @@ apply_rows(struct kv *kv, struct job *j)
 {
 	const struct st_pass *p = read_pass(kv, j);
 	struct st_deferral deferral = {j->arena, j->catalog, j->gid,
+	    .rows_min = j->deferred_rows_min,
 	    .bytes_max = j->deferred_bytes_max, .budget = &j->postings};
 	struct st_books b;
 
@@ -871,6 +872,7 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 	j->analyses = n->analyses;
 	j->precomputed = n->precomputed;
 	j->postings_max = postings_max(n->conf.cache_bytes);
+	j->deferred_rows_min = ST_DEFER_ROWS_MIN(n->conf.resolve_bytes);
 	j->deferred_bytes_max = n->conf.cache_bytes / DEFERRED_SHARE;
 	j->with_rows = rows;
 	j->with_record = record;

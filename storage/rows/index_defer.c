@@ -101,7 +101,7 @@ st_defer_entries(struct kv *kv, struct st_deferral *d, uint32_t table)
 	for (size_t at = 0; (def = cl_index_each(d->catalog, table, &at));)
 		if (is_plain(def))
 			defer_index(kv, d, def->id,
-			    !stored.rows && d->rows >= ST_DEFER_ROWS_MIN);
+			    !stored.rows && d->rows >= d->rows_min);
 }
 
 void

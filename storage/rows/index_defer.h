@@ -10,8 +10,9 @@
 
 #include "storage/rows/index.h"
 
-/* A smaller transaction gains too little from a backfill. */
-#define ST_DEFER_ROWS_MIN 16384u
+/* A transaction of less than about three steps gains too little from a
+ * backfill. This is 16,384 rows with steps of the usual size. */
+#define ST_DEFER_ROWS_MIN(step_bytes) ((step_bytes) / 64u)
 /* Of all indexes of the table at one node. This bounds the time for which a
  * scan may have to wait. */
 #define ST_DEFER_ENTRIES_MAX 500000u
@@ -22,6 +23,7 @@ struct st_deferral {
 	struct st_gid gid;
 	/* What the node has yet to apply of the transaction. */
 	uint64_t rows, bytes;
+	uint64_t rows_min;
 	uint64_t bytes_max; /* that the backfill may have to read */
 	/* The job's budget. st_indexes_change adds no entries of new rows to
 	 * the indexes that it lists. */

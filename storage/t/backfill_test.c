@@ -869,7 +869,8 @@ a_load_into_an_empty_table_leaves_its_entries_to_a_backfill(void)
 static void
 load_twice(void)
 {
-	const uint32_t few = ST_DEFER_ROWS_MIN / PART_ROWS;
+	const uint32_t few =
+	    (uint32_t)ST_DEFER_ROWS_MIN(nr.conf.resolve_bytes) / PART_ROWS;
 
 	build_without_fence();
 	await_index();
@@ -887,7 +888,6 @@ static void
 a_small_load_and_a_table_with_rows_keep_the_index_usable(void)
 {
 	start(1);
-	nr.conf.resolve_bytes = 1;
 	nr.conf.cache_bytes = 64u << 20;
 	nr.r.hooks.delay_us = slow_applies;
 	run(load_twice);

@@ -170,6 +170,19 @@ def an_older_snapshot_finds_a_loaded_table_empty():
 
 
 @claim
+def a_concurrent_refresh_keeps_the_rows_of_older_snapshots():
+    cur, old = session(), session(1)
+    cur.execute("create table bound as select 1 n;"
+                "create materialized view growing as select source.* from source, bound"
+                " where id <= n; create unique index on growing (id)")
+    old.execute("begin isolation level repeatable read; table bound")
+    cur.execute(f"update bound set n = {ROWS}; set skaidb.direct_load_size = '512kB'")
+    cur.execute("refresh materialized view concurrently growing")
+    equal(outcome(old, "select count(*) from growing"), [(1,)])
+    old.execute("rollback")
+
+
+@claim
 def a_stable_function_finds_a_later_table_empty():
     cur, holder = session(), session()
     cur.execute("""create function late_rows() returns bigint stable language plpgsql

@@ -669,9 +669,14 @@ struct gw_direct_load *
 gw_direct_load_offer(struct gw_portal *p, const struct sql_env *env,
     const struct sql_inserter *in, const struct sql_prepared *query)
 {
-	struct gw_direct_load *c =
-	    sql_insert_is_plain(in) ? offer(p, env) : NULL;
+	const struct sql_stmt *stmt = p->st->stmt;
+	struct gw_direct_load *c;
 
+	/* Older snapshots must go on reading a view that keeps its id. */
+	if (!sql_insert_is_plain(in) ||
+	    (stmt->kind == SQL_STMT_REFRESH && stmt->u.refresh.concurrently))
+		return NULL;
+	c = offer(p, env);
 	if (c) {
 		c->is_copy = !query;
 		c->is_fresh = query != NULL;

@@ -229,6 +229,18 @@ def a_sorted_rewrite_reports_a_duplicate_key() -> None:
 
 
 @claim
+def a_rewrite_fills_an_index_of_its_own_block() -> None:
+    with Cluster(nodes=1, gateways=1) as c:
+        c.query("create table t (n int primary key, u int,"
+                ' v text collate "en-x-icu");'
+                "insert into t select g, -g, g from generate_series(1, 20000) g")
+        c.query("begin; delete from t where n = 1; create unique index on t (u);"
+                "alter table t drop constraint t_pkey, add primary key (v); commit")
+        equal(c.refusal("insert into t values (0, -7, '')").pgcode, "23505")
+        equal(c.query("select v from t order by v limit 2"), [("10",), ("100",)])
+
+
+@claim
 def a_bulk_write_waits_only_for_locks_on_its_rows() -> None:
     insert = ("set lock_timeout = '200ms';"
               "insert into {} select generate_series(1, 1000)")

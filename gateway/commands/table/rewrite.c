@@ -234,15 +234,17 @@ static struct err *
 build_indexes(struct running *x, struct gw_copier *c)
 {
 	struct gw_stmt *s = x->stmt;
+	struct err *e;
 
 	if (!x->r->n_waiting)
 		return NULL;
 	x->task->info.phase = STR("building indexes");
 	gw_stmt_progress(s);
 	TRY(change(x, decide_indexes));
-	TRY(gw_rewrite_await_indexes(s, x->r));
+	e = gw_rewrite_await_indexes(s, x->r);
+	/* An index also vanishes if the transaction has been undone. */
 	TRY(take_catalog(x));
-	return gw_copier_reopen(c);
+	return e ? e : gw_copier_reopen(c);
 }
 
 /* Whether a snapshot has all rows, and the history has their changes. */

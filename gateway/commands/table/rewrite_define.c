@@ -590,7 +590,7 @@ create_index(struct gw_change *ch, struct gw_rewrite *r, struct cl_table *t,
 		gw_index_follow_collations(ch, t, x);
 	if (old && (r->drops_key || r->keys_added))
 		x->precedes_pkey = gw_rewrite_precedes_key(ch, r, x);
-	gw_rewrite_add_index(ch, r, t, &o, reads_requested(r, x));
+	gw_rewrite_add_index(ch, r, t, o, reads_requested(r, x));
 	return NULL;
 }
 

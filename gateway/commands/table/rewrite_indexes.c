@@ -33,7 +33,8 @@ static bool
 may_wait(const struct gw_rewrite *r, const struct cl_index *x, bool changes)
 {
 	if (!r->backfills || r->suspends || x->exclusion || x->deferrable ||
-	    sql_index_is_computed(x) || gw_index_calls_routine(x))
+	    x->primary || x->copy_of || sql_index_is_computed(x) ||
+	    gw_index_calls_routine(x))
 		return false;
 	return !changes || (!x->unique && !x->n_inputs);
 }
@@ -46,12 +47,9 @@ create(struct gw_change *ch, const struct cl_table *t,
 
 	x->id = o.id = index->id =
 	    cl_ddl_ids_in(ch->ddl, t->id, GW_INDEX_IDS(x));
-	gw_index_define_terms(ch, t, x);
-	x->table = t->id;
 	x->state = filled ? CL_INDEX_BUILDING : CL_INDEX_PUBLIC;
 	x->version = filled ? t->version : 0;
-	x->oid = 0;
-	o.unnamed = true;
+	x->entries_supplied = false;
 	cl_ddl_create(ch->ddl, &o);
 }
 
@@ -65,21 +63,26 @@ first_waiting(const struct gw_rewrite *r)
  * do not wait either. */
 void
 gw_rewrite_add_index(struct gw_change *ch, struct gw_rewrite *r,
-    const struct cl_table *t, const struct cl_object *o, bool changes)
+    const struct cl_table *t, struct cl_object o, bool changes)
 {
 	struct gw_rewrite_index *added = &r->indexes[r->n_indexes];
 
-	*added = (struct gw_rewrite_index){.old = o->id};
-	if (may_wait(r, &o->u.index, changes)) {
+	*added = (struct gw_rewrite_index){.old = o.id};
+	/* Only a complete definition can be copied, so it borrows an id. */
+	o.u.index.id = o.id = o.u.index.table = t->id;
+	o.u.index.oid = 0;
+	o.unnamed = true;
+	gw_index_define_terms(ch, t, &o.u.index);
+	if (may_wait(r, &o.u.index, changes)) {
 		r->waiting = arena_more(r->arena, r->waiting, r->n_waiting,
 		    &r->waiting_cap, sizeof *r->waiting);
-		r->waiting[r->n_waiting++] = *cl_object_copy(r->arena, o);
+		r->waiting[r->n_waiting++] = *cl_object_copy(r->arena, &o);
 	} else {
 		for (uint32_t i = 0; i < r->n_waiting; i++)
 			create(
 			    ch, t, first_waiting(r) + i, r->waiting[i], false);
 		r->n_waiting = 0;
-		create(ch, t, added, *o, false);
+		create(ch, t, added, o, false);
 	}
 	r->n_indexes++;
 }

@@ -99,7 +99,7 @@ bool gw_rewrite_backfills(struct gw_stmt *s, const struct gw_rewrite *r);
 /* Appends an index of the new table `t` to r->indexes, and creates it unless it
  * waits. `o` has the old id. `changes`: the rewrite changes its inputs. */
 void gw_rewrite_add_index(struct gw_change *ch, struct gw_rewrite *r,
-    const struct cl_table *t, const struct cl_object *o, bool changes);
+    const struct cl_table *t, struct cl_object o, bool changes);
 /* Adds the waiting indexes to the change, for the nodes to build. */
 struct err *gw_rewrite_create_waiting(
     struct gw_change *ch, struct gw_rewrite *r);

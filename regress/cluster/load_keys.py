@@ -98,6 +98,16 @@ def loads_in_a_block_keep_their_keys() -> None:
 
 
 @claim
+def programs_of_level_11_keep_the_online_rewrite() -> None:
+    with cluster() as c:
+        cur = c.connect().cursor()
+        cur.execute("set skaidb.compatibility_level = 11")
+        create(c, "t")
+        load(cur, "t", range(ROWS))
+        check(not keeps_rows(c, "t"), "the rows have load keys")
+
+
+@claim
 def concurrent_loads_neither_wait_nor_conflict() -> None:
     with cluster() as c, ThreadPoolExecutor() as pool:
         create(c, "t")

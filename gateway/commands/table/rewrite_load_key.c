@@ -5,7 +5,6 @@
 #include "expr/table.h"
 #include "gateway/kv/source.h"
 #include "gateway/schema/renumber.h"
-#include "sql/bind/compatibility.h"
 
 /* The ids of the equality functions. */
 enum { INT4EQ = 65, INT8EQ = 467, INT84EQ = 474, INT82EQ = 1856 };

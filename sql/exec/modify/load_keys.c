@@ -9,6 +9,7 @@
 #include "base/mutate.h"
 #include "expr/load_key.h"
 #include "expr/name_settings.h"
+#include "sql/bind/new_refusal.h"
 
 #define WORDS_MIN 1024u
 #define WORDS_MAX (1u << 24)
@@ -175,6 +176,9 @@ sql_load_keys_begin(struct sql_batch *b)
 	if (!c || (t->load_key && !mutate("load_key_shared")) ||
 	    b->ch->conflict != SQL_DO_ERROR ||
 	    (src->ops->has_written && src->ops->has_written(src, t)))
+		return NULL;
+	/* Earlier programs expect ADD PRIMARY KEY to let writers continue. */
+	if (sql_session_is_for_11(b->arena, b->x->env))
 		return NULL;
 	k = NEW(b->x->arena, struct sql_load_keys);
 	*k = (struct sql_load_keys){.x = b->x,

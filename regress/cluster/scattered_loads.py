@@ -197,7 +197,7 @@ def a_large_rewrite_builds_its_indexes_after_the_copy() -> None:
             for phase in "copying%", "building%":
                 wait_for(lambda: rewrite.done() or c.query(
                     "select from skaidb.jobs where phase like %s", (phase,)),
-                    120, "the phase begins")
+                    120, "the phase begins", pause=0.1)
                 added += 1
                 c.query("insert into t values (-%(n)s, gen_random_uuid(), %(n)s, 5,"
                         " '{9}'); update t set u = md5(u) where u = md5(%(u)s)",

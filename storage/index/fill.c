@@ -25,7 +25,6 @@
 #include "storage/runtime/catalog.h"
 #include "storage/runtime/merger.h"
 #include "storage/runtime/yield.h"
-#include "storage/state/txns.h"
 
 #define SLICE_ROWS 500u
 /* Of a page or a window of a sorted round, without and with active clients. */
@@ -35,14 +34,11 @@
 /* The slices of a computed index start small, and grow while they are short. */
 #define FIRST_ROWS    8u
 #define LONG_SLICE_US 200000u
-/* Between two looks at a group whose entries are deferred. */
-#define DEFERRED_POLL_US 10000u
 
 enum slot_state {
 	SLOT_UNSEEN,
-	SLOT_ROWS,     /* it has rows, or a backfill has begun */
-	SLOT_DEFERRED, /* a transaction is filling it (index_defer.h) */
-	SLOT_DONE      /* backfilled, or failed */
+	SLOT_ROWS, /* it has rows, or a backfill has begun */
+	SLOT_DONE  /* backfilled, or failed */
 };
 
 /* What is known of an index here: which slots need not be looked at. It has no
@@ -530,7 +526,7 @@ fill_empty_slots(struct st_node *n, const struct cl_placement *p,
 	if (e.n && engine_run(n->engine, ST_LANE_META, ENGINE_WRITE,
 		       empties_job, &e) == ENGINE_OK) {
 		for (uint32_t i = 0; i < e.n; i++)
-			if (e.empty[i] && s->slots[e.slots[i]] == SLOT_ROWS)
+			if (e.empty[i])
 				s->slots[e.slots[i]] = SLOT_DONE;
 		cond_broadcast(&n->fill.done);
 	}
@@ -707,38 +703,6 @@ st_fill_page(struct st_task_page *p)
 
 /* ---- choosing the next page ---- */
 
-/* Whether the group has applied only some parts of a transaction. */
-static bool
-is_resolving(const struct st_group *g)
-{
-	if (!g || !g->txns)
-		return false;
-	LIST_FOREACH(at, st_txns_parts(g->txns))
-	{
-		const struct st_part *p = LIST_ENTRY(at, struct st_part, link);
-
-		if (p->large && st_txns_find(g->txns, &p->e.txn)->resolved)
-			return true;
-	}
-	return false;
-}
-
-/* All deferred groups begin together, so that they share one round. */
-static void
-end_deferrals(const struct step *t)
-{
-	struct st_seen *s = t->seen;
-
-	for (uint32_t i = 0; i < s->n_slots; i++)
-		if (s->slots[i] == SLOT_DEFERRED &&
-		    is_resolving(
-			st_group_find(t->node, t->placement->id, (uint16_t)i)))
-			return;
-	for (uint32_t i = 0; i < s->n_slots; i++)
-		if (s->slots[i] == SLOT_DEFERRED)
-			s->slots[i] = SLOT_ROWS;
-}
-
 /* Followers postpone their work in the first second of a build. The statement
  * waits only for leaders, which may share their processors with followers. */
 static void
@@ -751,7 +715,6 @@ begin_pass(const struct step *t, uint64_t slots_version)
 	s->whole = false;
 	s->slots_version = slots_version;
 	s->next_slot = 0;
-	end_deferrals(t);
 	fill_empty_slots(n, t->placement, t->def, s);
 	s->only_led =
 	    t->def->state == CL_INDEX_BUILDING && !n->witness &&
@@ -835,9 +798,6 @@ end_pass(const struct step *t)
 	/* During a build, followers may be waiting for their time. */
 	if (t->def->state == CL_INDEX_BUILDING && u->wake_us == WORLD_FOREVER)
 		u->wake_us = world_mono_us(n->world) + ST_LEADERS_FIRST_US;
-	if (memchr(s->slots, SLOT_DEFERRED, s->n_slots))
-		t->page->unit->wake_us =
-		    world_mono_us(n->world) + DEFERRED_POLL_US;
 	return ST_UNIT_IDLE;
 }
 
@@ -942,12 +902,12 @@ again_job(struct kv *kv, void *arg)
 }
 
 static void
-resume(struct st_group *g, uint32_t index, enum slot_state state, bool awaited)
+resume(struct st_group *g, uint32_t index, bool awaited)
 {
 	struct st_seen *s = map_get(g->node->fill.seen, MAP_KEY(&index));
 
 	if (s && g->gid.slot < s->n_slots) {
-		s->slots[g->gid.slot] = (uint8_t)state;
+		s->slots[g->gid.slot] = SLOT_ROWS;
 		s->whole = false;
 	}
 	st_index_health_note(g->node, index);
@@ -962,7 +922,7 @@ note_cleared(struct st_group *g, uint32_t index)
 	const struct cl_index *def =
 	    cl_catalog_index(g->node->catalog.snap, index);
 
-	resume(g, index, SLOT_ROWS, def && def->state == CL_INDEX_BUILDING);
+	resume(g, index, def && def->state == CL_INDEX_BUILDING);
 }
 
 void
@@ -1140,26 +1100,14 @@ st_fill_demand(struct st_group *g, const struct cl_index *def)
 {
 	if (def->state != CL_INDEX_PUBLIC || mutate("backfill_not_demanded"))
 		return;
-	resume(g, def->id, SLOT_ROWS, true);
+	resume(g, def->id, true);
 	(void)st_index_announce(g, def);
 }
 
 void
 st_fill_note_cleared(struct st_group *g, const uint32_t *indexes, uint32_t n)
 {
-	for (uint32_t i = 0; i < n; i++) {
-		const struct cl_index *def =
-		    cl_catalog_index(g->node->catalog.snap, indexes[i]);
-
-		/* Only postings exceed a job's budget. */
-		if (!def || def->inverted) {
-			note_cleared(g, indexes[i]);
-			continue;
-		}
-		LOG(g->node->world, LOG_TRACE, "index", "deferred",
-		    "index=%u placement=%u slot=%u", def->id, g->gid.placement,
-		    g->gid.slot);
-		resume(g, def->id, SLOT_DEFERRED, true);
-	}
+	for (uint32_t i = 0; i < n; i++)
+		note_cleared(g, indexes[i]);
 	st_index_health_check(g->node);
 }

@@ -2,7 +2,6 @@
 
 #include "expr/index_libraries.h"
 #include "storage/rows/folded.h"
-#include "storage/rows/index_defer.h"
 #include "storage/rows/index_terms.h"
 #include "storage/runtime/catalog.h"
 
@@ -78,7 +77,7 @@ check_record(
 	const struct cl_placement *p;
 	const struct cl_table *t;
 
-	if (!x || x->state != CL_INDEX_PUBLIC || st_index_is_deferred(&r) ||
+	if (!x || x->state != CL_INDEX_PUBLIC ||
 	    (r.state == ST_INDEX_WHOLE && !x->term_libraries.len))
 		return;
 	t = cl_catalog_table(j->catalog, x->table);

@@ -12,7 +12,6 @@
 #include "storage/rows/books.h"
 #include "storage/rows/extent.h"
 #include "storage/rows/index_cost.h"
-#include "storage/rows/index_defer.h"
 #include "storage/rows/part_record.h"
 #include "storage/rows/slice.h"
 #include "storage/rows/written.h"
@@ -33,8 +32,6 @@
 #define CACHE_PER_CHANGE (256u << 10)
 #define CHANGES_LEAST    128u
 #define FULL_PAUSE_US    100000u
-/* The rows of a deferred backfill must fit into this part of the cache. */
-#define DEFERRED_SHARE 2u
 /* A job of no more than this is light: one batch of single-row writes. */
 /* A posting takes about 500 bytes until its job commits. */
 #define CACHE_A_POSTING    2000u
@@ -96,8 +93,6 @@ st_apply_floor(const struct st_group *g)
 struct step {
 	const struct st_entry *e;
 	struct str record; /* its writes are those of the Prepare there */
-	/* Of a large transaction: what the node has yet to apply of it. */
-	uint64_t rows_left, bytes_left;
 };
 
 struct job {
@@ -139,7 +134,7 @@ struct job {
 	size_t bytes;    /* of the entries, and the rows they change */
 	uint32_t n_changes;
 	uint64_t dropped; /* tombstones; filled by the job */
-	uint64_t postings_max, deferred_rows_min, deferred_bytes_max;
+	uint64_t postings_max;
 	struct st_postings_budget postings; /* filled by the job */
 };
 
@@ -330,25 +325,10 @@ prefetch_first_row(struct kv *kv, const struct step *s)
 		kv_prefetch(kv, KV_ROWS, s->e->writes->key);
 }
 
-/* A part's rows are in key order, so a table that fills several parts is at one
- * end of each. */
-static void
-defer_entries(struct kv *kv, struct st_deferral *d, const struct step *s,
-    const struct st_entry *e)
-{
-	d->rows = s->rows_left;
-	d->bytes = s->bytes_left;
-	st_defer_entries(kv, d, cl_key_table(e->writes->key));
-	st_defer_entries(kv, d, cl_key_table(e->writes[e->n_writes - 1].key));
-}
-
 static void
 apply_rows(struct kv *kv, struct job *j)
 {
 	const struct st_pass *p = read_pass(kv, j);
-	struct st_deferral deferral = {j->arena, j->catalog, j->gid,
-	    .rows_min = j->deferred_rows_min,
-	    .bytes_max = j->deferred_bytes_max, .budget = &j->postings};
 	struct st_books b;
 
 	j->extent = st_extent_of(j->catalog, j->gid, j->table);
@@ -371,15 +351,12 @@ apply_rows(struct kv *kv, struct job *j)
 
 		while (kv_look_ahead(kv, &ahead, i, j->n_steps))
 			prefetch_first_row(kv, &j->steps[ahead]);
-		if (s->rows_left && e->n_writes && !j->lags && !j->incomplete)
-			defer_entries(kv, &deferral, s, e);
 		if (e->kind == ST_ENTRY_PROPOSAL)
 			apply_writes(j, &b, p, e);
 		else if (e->kind == ST_ENTRY_FORGET && !j->keeps)
 			apply_forget(j, &b, p, e);
 	}
 	st_books_close(&b);
-	st_deferral_end(&deferral);
 }
 
 static void
@@ -556,7 +533,7 @@ add_step(struct job *j, const struct st_entry *e, struct str record)
 {
 	j->steps = arena_more(
 	    j->arena, j->steps, j->n_steps, &j->cap_steps, sizeof *j->steps);
-	j->steps[j->n_steps++] = (struct step){e, record, 0, 0};
+	j->steps[j->n_steps++] = (struct step){e, record};
 }
 
 /* What the engine is to do for an entry of a transaction: what a proposal with
@@ -584,50 +561,6 @@ add_writes(struct job *j, const struct st_entry *e, const struct st_effect *f)
 	j->n_changes += f->n_ops;
 }
 
-/* Adds the transaction's parts in that group. Returns false once they are too
- * many for their entries to be deferred. */
-static bool
-count_parts(const struct st_group *g, const struct st_txn *id, struct step *s)
-{
-	const struct st_tx *x = g ? st_txns_find(g->txns, id) : NULL;
-
-	if (!x)
-		return true;
-	LIST_FOREACH(at, &x->parts)
-	{
-		const struct st_part *p = LIST_ENTRY(at, struct st_part, mate);
-
-		s->rows_left += p->n_keys;
-		s->bytes_left += p->size;
-		if (s->rows_left > ST_DEFER_ENTRIES_MAX)
-			return false;
-	}
-	return true;
-}
-
-/* The steps from `first` on apply parts of the entry's transaction. */
-static void
-note_backlog(const struct st_group *g, struct job *j, const struct st_entry *e,
-    uint32_t first)
-{
-	const struct cl_placement *p =
-	    cl_catalog_placement(g->node->catalog.snap, g->gid.placement);
-	struct step left = {.rows_left = 0};
-
-	if (!p || first == j->n_steps || !j->steps[first].record.len ||
-	    engine_room(g->node->engine) != ENGINE_ROOM_OK)
-		return;
-	for (uint32_t i = 0; i < p->n_slots; i++)
-		if (!count_parts(st_group_find(g->node, p->id, (uint16_t)i),
-			&e->txn, &left))
-			return;
-	for (struct step *s = j->steps + first; s < j->steps + j->n_steps;
-	     s++) {
-		s->rows_left = left.rows_left;
-		s->bytes_left = left.bytes_left;
-	}
-}
-
 /* A follower mostly applies a Prepare and its outcome in one job. The part's
  * record then never reaches the engine. Returns whether there was a write. */
 static bool
@@ -649,7 +582,6 @@ static void
 take_txn(struct st_group *g, struct job *j, const struct st_entry *e,
     const struct st_entry **results)
 {
-	uint32_t first_step = j->n_steps;
 	struct st_effect f;
 	struct st_entry *bare;
 
@@ -668,8 +600,6 @@ take_txn(struct st_group *g, struct job *j, const struct st_entry *e,
 		*results = bare;
 	}
 	add_writes(j, e, &f);
-	if (g->gid.placement != CL_PLACEMENT_CATALOG)
-		note_backlog(g, j, e, first_step);
 }
 
 static void
@@ -872,8 +802,6 @@ run(struct st_group *g, struct job *j, bool rows, bool record)
 	j->analyses = n->analyses;
 	j->precomputed = n->precomputed;
 	j->postings_max = postings_max(n->conf.cache_bytes);
-	j->deferred_rows_min = ST_DEFER_ROWS_MIN(n->conf.resolve_bytes);
-	j->deferred_bytes_max = n->conf.cache_bytes / DEFERRED_SHARE;
 	j->with_rows = rows;
 	j->with_record = record;
 	for (;;) {

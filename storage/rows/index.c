@@ -558,16 +558,6 @@ add_to_batch(struct st_indexes *x, struct st_index *i, struct kv *kv,
 
 /* ---- changes ---- */
 
-/* Whether the job leaves new rows to a backfill (index_defer.h). */
-static bool
-is_deferred(const struct st_indexes *x, const struct st_index *i)
-{
-	for (uint32_t k = 0; x->budget && k < x->budget->n; k++)
-		if (x->budget->abandoned[k] == i->def->id)
-			return true;
-	return false;
-}
-
 void
 st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
     struct str was, struct str is)
@@ -581,7 +571,7 @@ st_indexes_change(struct st_indexes *x, struct kv *kv, struct str key,
 			st_index_fail(x, index, kv, index->broken);
 		else if (index->computed)
 			add_to_batch(x, index, kv, key, was, is);
-		else if (was.len || !is_deferred(x, index))
+		else
 			change_one(x, index, kv, key, was, is);
 	}
 }

@@ -4,7 +4,6 @@
 #include "regress/lib/cu.h"
 #include "storage/index/fill.h"
 #include "storage/index/unique_int.h"
-#include "storage/rows/index_defer.h"
 #include "storage/rows/remains.h"
 #include "storage/runtime/clock.h"
 #include "storage/t/node_rig.h"
@@ -463,19 +462,20 @@ build_without_chunk(void)
 	return buf_view(&chunk);
 }
 
-/* Returns the request for the first part of a transaction in group 0, which may
- * stay undecided for 30 s. */
-static struct cl_prepare
-open_txn(void)
+/* The part stays undecided for 30 s. */
+static void
+prepare_put(struct cl_write w)
 {
 	struct cl_txn_open open = {.placement = table->placement,
 	    .epoch = 1,
 	    .deadline = st_now(nr.node) + CL_STAMP_OF_MS(30000)};
 	struct cl_txn_opened opened;
+	struct cl_proposed out;
+	struct cl_prepare m;
 
 	MUST(!st_txn_open_serve(nr.node, nr.r.arena, &open, 0, &opened) &&
 	     !opened.reason);
-	return (struct cl_prepare){.placement = open.placement,
+	m = (struct cl_prepare){.placement = open.placement,
 	    .epoch = 1,
 	    .txn_placement = open.placement,
 	    .txn_epoch = 1,
@@ -485,24 +485,11 @@ open_txn(void)
 	    .round = opened.round,
 	    .member = opened.member,
 	    .incarnation = opened.incarnation,
-	    .deadline = opened.deadline};
-}
-
-static void
-prepare_writes(struct cl_prepare m, struct cl_write *w, uint32_t n)
-{
-	struct cl_proposed out;
-
-	m.writes = w;
-	m.n_writes = n;
+	    .deadline = opened.deadline,
+	    .writes = &w,
+	    .n_writes = 1};
 	MUST(!st_prepare_serve(nr.node, nr.r.arena, &m, 0, &out) &&
 	     out.outcome == CL_APPLIED);
-}
-
-static void
-prepare_put(struct cl_write w)
-{
-	prepare_writes(open_txn(), &w, 1);
 }
 
 static bool in_rounds;
@@ -719,186 +706,7 @@ a_small_build_overtakes_a_large_one(void)
 	nr_stop(&nr);
 }
 
-/* ---- deferred entries ---- */
-
-#define PART_ROWS 2000u
-
-static struct cl_txn_commit commit;
-static enum { UNDISTURBED, DEMANDED, RESTARTED } disturbance;
-
-static void
-commit_fiber(void *arg)
-{
-	struct cl_proposed out;
-
-	(void)arg;
-	MUST(!st_txn_commit_serve(nr.node, nr.r.arena, &commit, 0, &out) &&
-	     out.outcome == CL_APPLIED);
-}
-
-/* Prepares the rows from `first` on, and begins to commit them. */
-static void
-load(uint32_t first, uint32_t parts)
-{
-	struct cl_write *w = NEW_N(nr.r.arena, struct cl_write, PART_ROWS);
-	struct cl_participant *group = NEW(nr.r.arena, struct cl_participant);
-	struct cl_prepare m = open_txn();
-	uint16_t slot;
-
-	for (uint32_t id = first; m.part < parts; m.part++) {
-		for (uint32_t i = 0; i < PART_ROWS; i++, id++)
-			w[i] = (struct cl_write){CL_WRITE_PUT,
-			    nr_key(&nr, table, id, &slot),
-			    nr_row(&nr, table, id, "v", id * 7919 % 1000)};
-		prepare_writes(m, w, PART_ROWS);
-	}
-	*group = (struct cl_participant){m.placement, 0, 1, parts};
-	commit = (struct cl_txn_commit){.session = str_of(nr.session, 16),
-	    .sequence = ++nr.sequence,
-	    .send = 1,
-	    .deadline = st_now(nr.node) + CL_STAMP_OF_MS(8000),
-	    .txn_placement = m.placement,
-	    .txn_epoch = 1,
-	    .txn_stamp = m.txn_stamp,
-	    .txn_member = m.txn_member,
-	    .round = m.round,
-	    .member = m.member,
-	    .incarnation = m.incarnation,
-	    .txn_deadline = m.deadline,
-	    .groups = group,
-	    .n_groups = 1};
-	fiber_spawn(nr.r.world, "commit", FIBER_STACK_NODE, commit_fiber, NULL);
-}
-
-static void
-await_rows(uint64_t least)
-{
-	uint64_t rows = 0, bytes;
-
-	for (int i = 0;
-	     !nr_counts(&nr, table_id, &rows, &bytes) || rows < least; i++) {
-		MUST(i < 100000);
-		rig_sleep(&nr.r, 500);
-	}
-}
-
-static enum st_index_state
-state_of_index(void)
-{
-	enum st_index_state state;
-	struct str text;
-
-	st_fill_states(nr.node, nr.r.arena, index_id, &state, 1, &text);
-	return state;
-}
-
-static void
-await_index(void)
-{
-	for (int i = 0; state_of_index() != ST_INDEX_WHOLE; i++) {
-		MUST(i < 1000);
-		rig_sleep(&nr.r, 1000);
-	}
-}
-
-static void
-check_index(uint32_t rows)
-{
-	await_rows(rows);
-	await_index();
-	CHECK(records(KV_INDEX, 0) == rows);
-	engine_run(nr.node->engine, ST_LANE_META, ENGINE_READ, audit_job, NULL);
-}
-
-static uint64_t
-slow_applies(void *arg, enum engine_mem_step step, uint64_t lane)
-{
-	(void)arg;
-	return step == ENGINE_MEM_RUN && lane > UINT16_MAX &&
-		       lane < ST_LANE_META
-		   ? 2000
-		   : 10;
-}
-
-static void
-load_empty_table(void)
-{
-	struct nr_scan scan = {.table = table};
-
-	build_without_fence();
-	await_index();
-	load(0, 12);
-	await_rows(3 * PART_ROWS);
-	CHECK(state_of_index() == ST_INDEX_FILL && !records(KV_INDEX, 0));
-	if (disturbance == RESTARTED)
-		return;
-	if (disturbance == DEMANDED) {
-		/* The transaction goes on beside the round. */
-		st_fill_demand(st_group_find(nr.node, table->placement, 0),
-		    cl_catalog_index(nr.node->catalog.snap, index_id));
-	}
-	check_index(12 * PART_ROWS);
-	scan.index = index_id;
-	CHECK(nr_scan(&nr, &scan) == 12 * PART_ROWS);
-}
-
-static void
-finish_load(void)
-{
-	check_index(12 * PART_ROWS);
-}
-
-static void
-a_load_into_an_empty_table_leaves_its_entries_to_a_backfill(void)
-{
-	for (disturbance = UNDISTURBED; disturbance <= RESTARTED;
-	     disturbance++) {
-		start(1);
-		nr.conf.resolve_bytes = 1;
-		nr.conf.cache_bytes = 64u << 20;
-		nr.r.hooks.delay_us = slow_applies;
-		run(load_empty_table);
-		if (disturbance == RESTARTED) {
-			rig_crash(&nr.r, 1);
-			run(finish_load);
-		}
-		nr_stop(&nr);
-	}
-}
-
-static void
-load_twice(void)
-{
-	const uint32_t few =
-	    (uint32_t)ST_DEFER_ROWS_MIN(nr.conf.resolve_bytes) / PART_ROWS;
-
-	build_without_fence();
-	await_index();
-	load(0, few);
-	await_rows(PART_ROWS);
-	CHECK(state_of_index() == ST_INDEX_WHOLE);
-	check_index(few * PART_ROWS);
-	load(few * PART_ROWS, 12);
-	await_rows((few + 1) * PART_ROWS);
-	CHECK(state_of_index() == ST_INDEX_WHOLE);
-	check_index((few + 12) * PART_ROWS);
-}
-
-static void
-a_small_load_and_a_table_with_rows_keep_the_index_usable(void)
-{
-	start(1);
-	nr.conf.cache_bytes = 64u << 20;
-	nr.r.hooks.delay_us = slow_applies;
-	run(load_twice);
-	nr_stop(&nr);
-}
-
 CU_MAIN("backfill",
-    {"a_load_into_an_empty_table_leaves_its_entries_to_a_backfill",
-	a_load_into_an_empty_table_leaves_its_entries_to_a_backfill},
-    {"a_small_load_and_a_table_with_rows_keep_the_index_usable",
-	a_small_load_and_a_table_with_rows_keep_the_index_usable},
     {"a_small_build_overtakes_a_large_one",
 	a_small_build_overtakes_a_large_one},
     {"an_index_refuses_snapshots_from_before_its_backfill",

@@ -241,6 +241,28 @@ def an_insert_into_a_shared_table_follows_the_rules_of_copy():
 
 
 @claim
+def programs_of_level_11_load_a_query_directly_only_without_room():
+    cur = session()
+    cur.execute("set skaidb.compatibility_level = 11;"
+                "create table kept_11 (like source)")
+    text = "".join(f"{i}\t{-i}\t{'x' * 1000}\n" for i in range(ROWS))
+    for size, table, sql in (
+            ("-1", "t", "create table t as table source"),
+            ("-1", "t", "create table t (like source); insert into t table source"),
+            ("-1", "t", "create table t (like source)"),
+            ("-1", "kept_11", "truncate kept_11; insert into kept_11 table source"),
+            ("512kB", "kept_11", "insert into kept_11 table source")):
+        cur.execute(f"begin; set local skaidb.direct_load_size = '{size}'; {sql}")
+        if cur.rowcount != ROWS:
+            cur.copy_expert("copy t from stdin", io.StringIO(text))
+        equal(outcome(cur, f"select count(*) from {table} where age(xmin) = 0"),
+              [(ROWS,)], sql)
+        cur.execute("rollback")
+    cur.execute("create table large_11 as " + rows(BEYOND_LIMITS))
+    check(was_direct(cur, "large_11"))
+
+
+@claim
 def what_another_session_could_tell_stays_buffered():
     cur = session()
     for start, sql in (

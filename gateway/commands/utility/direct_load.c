@@ -25,6 +25,7 @@
 #include "gateway/worker/worker.h"
 #include "sql/access/need.h"
 #include "sql/bind/change.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_route.h"
 #include "sql/constraint/unique.h"
@@ -176,6 +177,16 @@ has_foreign_keys(const struct gw_direct_load *c)
 	       cl_foreign_to_rows(c->planned->catalog, c->table->id, &to);
 }
 
+/* Programs of level 11 expect a direct load only of COPY, and by default only
+ * after TRUNCATE. Any other would give them new waits, other values of xmin,
+ * and tables that an older snapshot cannot read without the catalog's leader.
+ */
+static bool
+is_for_11(const struct gw_direct_load *c)
+{
+	return sql_session_is_for_11(c->p->arena, c->planned);
+}
+
 /* Whether the load has no effect on other sessions that its transaction has not
  * had already. With foreign keys, an error could name another row, and a slot
  * could get the children before their parents. */
@@ -193,7 +204,7 @@ goes_unnoticed(const struct gw_direct_load *c)
 	/* Below this level, older snapshots would not find a new table empty.
 	 */
 	return gw_has_level(s, CL_FEATURE_DIRECT_QUERIES) && !t->n_parents &&
-	       !gw_txn_reads(c->p->session);
+	       !gw_txn_reads(c->p->session) && !is_for_11(c);
 }
 
 static struct gw_overlay *
@@ -249,6 +260,8 @@ judge(struct gw_direct_load *c)
 	if (goes_unnoticed(c) &&
 	    (size ? early < c->due_bytes : !c->base.calls_routines))
 		c->due_bytes = early;
+	if (!c->is_copy && is_for_11(c))
+		c->due_bytes = 0;
 	c->buffer = buffer;
 	c->start = gw_overlay_mark(buffer);
 	c->start_seq = gw_overlay_next_seq(buffer) - 1;

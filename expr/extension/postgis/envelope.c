@@ -124,7 +124,7 @@ box_of_corners(struct arena *a, const struct val *args, const char *function,
     struct geo_box3d *out)
 {
 	int32_t srid = ex_geo_head(args[0]).srid;
-	struct geo_point p, q;
+	struct geo_point p = {.x = 0}, q = {.x = 0};
 
 	TRY(ex_geo_decode_point(a, args[0], function, &p));
 	TRY(ex_geo_decode_point(a, args[1], function, &q));

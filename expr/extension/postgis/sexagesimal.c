@@ -122,7 +122,7 @@ BODY(as_lat_lon_text)
 	struct layout l = {
 	    .text = args[1].u.s.len ? args[1].u.s : str_c("D°M'S.SSS\"C")};
 	struct arena *a = ctx->arena;
-	struct geo_point p;
+	struct geo_point p = {.x = 0};
 
 	UNUSED(n);
 	TRY(ex_geo_decode_point(a, args[0], "ST_AsLatLonText", &p));

@@ -11,6 +11,7 @@
 #include "expr/level.h"
 #include "expr/load_key.h"
 #include "expr/record/stored.h"
+#include "expr/scalar/integer.h"
 #include "expr/scalar/tid.h"
 #include "expr/table_missing.h"
 #include "expr/type_impl.h"
@@ -121,6 +122,16 @@ ex_table_key_prefix(
 		put_key_column(out, t, i, pk[i]);
 }
 
+/* A replica may apply writes that precede ADD PRIMARY KEY with the definition
+ * that follows it. Their keys can have a block that the load column cannot
+ * hold, and the row's value then replaces it. */
+static uint32_t
+type_in_key(const struct cl_table *t, const struct cl_column *c)
+{
+	return c->id == t->load_key && ex_is_integer(c->type) ? EX_INT8
+							      : c->type;
+}
+
 /* Steps over (or reads) one key column. */
 static bool
 get_key_column(struct cur *c, struct arena *a, const struct cl_table *t,
@@ -131,7 +142,8 @@ get_key_column(struct cur *c, struct arena *a, const struct cl_table *t,
 
 	if (!c->left && ex_is_key_counter(t, i))
 		*v = val_int(type, EX_NO_COUNTER);
-	else if (!ex_key_get(c, CL_KEY_ASC, a, type, v))
+	else if (!ex_key_get(
+		     c, CL_KEY_ASC, a, type ? type_in_key(t, col) : 0, v))
 		return false;
 	/* The key knows only the family: any integer reads as int8. */
 	if (type && !v->null)

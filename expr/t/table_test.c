@@ -248,7 +248,7 @@ check_load_key(struct val v, struct str bytes, struct str ordinary_bytes)
 	struct buf before = {.arena = a}, after = {.arena = a};
 	struct str ordinary;
 
-	columns[0].type = ex_block_type(columns, 3);
+	row[0].type = columns[0].type = ex_block_type(columns, 3);
 	keyless.columns = columns;
 	keyless.load_key = 3;
 	keyed = keyless;
@@ -274,8 +274,12 @@ check_load_key(struct val v, struct str bytes, struct str ordinary_bytes)
 static void
 a_load_key_has_the_bytes_of_the_primary_key(void)
 {
-	check_load_key(val_int(EX_INT8, 300), STR("\x40\x82\x01\x2c"),
-	    STR("\x40\x88\x20\0\0\0\0\0\0\0\x40\x80"));
+	static const uint32_t integers[] = {EX_INT2, EX_INT4, EX_INT8};
+
+	for (size_t i = 0; i < sizeof integers / sizeof *integers; i++)
+		check_load_key(val_int(integers[i], 300),
+		    STR("\x40\x82\x01\x2c"),
+		    STR("\x40\x88\x20\0\0\0\0\0\0\0\x40\x80"));
 	check_load_key(val_str(EX_UUID, STR("0123456789abcdef")),
 	    STR("\x40"
 		"0123456789abcdef\0\x01"),

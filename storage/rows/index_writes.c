@@ -104,11 +104,13 @@ run_length(const struct st_index_writes *w, struct kv *kv, uint32_t first)
 	return end - first < RUN_MIN ? 0 : end - first;
 }
 
-/* Declares the run that begins at `first`, if any. Returns its length. */
+/* Declares the run that begins at `first`, if any, and returns its length. The
+ * bulk load of a restore makes no packs, and cannot be read. */
 static uint32_t
 declare_run(const struct st_index_writes *w, struct kv *kv, uint32_t first)
 {
-	uint32_t n = kv->buffered.diverts ? 0 : run_length(w, kv, first);
+	uint32_t n =
+	    kv->packer && !kv->buffered.diverts ? run_length(w, kv, first) : 0;
 
 	kv_expect_run(kv, KV_INDEX, n);
 	return n;

@@ -12,7 +12,8 @@ alter table a add constraint a_note_key unique (note);
 create index a_n on a (n);
 create unique index a_id_n on a (id, n);
 create index a_n_id on a (n, id);
-select id from a limit 3;
+-- A table without a key is read in the order of its inserts.
+select array(select id from a limit 3);
 update a set n = -n where id % 100 = 0;
 delete from a where id = 7;
 select id, n from a where ctid = (select ctid from a where id = 100);
@@ -48,8 +49,7 @@ select * from b where id > 597 order by id;
 create table c (id smallint not null, n int, note text);
 select fill('c', 'case when g > 500 then -g else g end');
 insert into c values (0, 601, 'later');
-select id from c offset 498 limit 4;
-select id from c offset 599;
+select array(select id from c offset 498 limit 4), array(select id from c offset 599);
 alter table c add primary key (id);
 select id from c order by id limit 2;
 

@@ -241,6 +241,21 @@ def an_insert_into_a_shared_table_follows_the_rules_of_copy():
 
 
 @claim
+def the_rows_of_a_load_have_the_xmin_of_their_transaction():
+    cur = session()
+    cur.execute("create table one_xmin as table source")
+    check(was_direct(cur, "one_xmin"))
+    equal(outcome(cur, "select count(distinct xmin::text) from one_xmin"), [(1,)])
+    cur.execute("begin; create table own_xmin as table source")
+    check(was_direct(cur, "own_xmin"))
+    equal(outcome(cur, "select count(*) from own_xmin where age(xmin) = 0"
+                       " and xmin = pg_current_xact_id()::xid"), [(ROWS,)])
+    xid = outcome(cur, "select pg_current_xact_id()::text")[0][0]
+    cur.execute("commit")
+    equal(outcome(cur, f"select pg_xact_status('{xid}')"), [("committed",)])
+
+
+@claim
 def programs_of_level_11_load_a_query_directly_only_without_room():
     cur = session()
     cur.execute("set skaidb.compatibility_level = 11;"

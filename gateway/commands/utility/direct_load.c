@@ -16,6 +16,7 @@
 #include "gateway/schema/ddl_grant.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/context.h"
+#include "gateway/session/txn/txn_xid.h"
 #include "gateway/settings/settings.h"
 #include "gateway/txn/capture.h"
 #include "gateway/txn/departure.h"
@@ -553,6 +554,17 @@ replace_table(struct gw_direct_load *c)
 	return to ? NULL : gw_pending_lost(a);
 }
 
+/* Each batch has a timestamp of its own, so the rows must store their xmin. */
+static struct err *
+choose_xmin(struct gw_direct_load *c)
+{
+	if (!gw_has_level(&c->stmt, CL_FEATURE_DIRECT_QUERIES) || is_for_11(c))
+		return NULL;
+	TRY(gw_txn_xid_before_xmin(c->p->session, c->p->arena));
+	c->stmt.ops->stores_xmin = true;
+	return NULL;
+}
+
 static struct err *
 start(struct gw_direct_load *c)
 {
@@ -574,6 +586,7 @@ start(struct gw_direct_load *c)
 		gw_pending_note_load(c->stmt.pending);
 	TRY(unbuffer(w, loaded));
 	TRY(replace_table(c));
+	TRY(choose_xmin(c));
 	c->base.env = &c->env;
 	c->base.source = gw_direct_source(p->arena, &c->stmt, &c->env);
 	TRY(walk_table(w, loaded, c->table->id, load_rows));

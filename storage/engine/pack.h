@@ -15,10 +15,11 @@
 #include "base/buf.h"
 #include "cluster/key.h"
 
-#define ST_PACK_MARK    'p'
-#define ST_PACK_FORMAT  1
-#define ST_PACK_RECORDS 64u
-#define ST_PACK_BYTES   4096u /* of its keys and values */
+#define ST_PACK_MARK   'p'
+#define ST_PACK_FORMAT 1
+/* A small write rewrites its pack, so larger ones would slow updates down. */
+#define ST_PACK_RECORDS 20u
+#define ST_PACK_BYTES   2048u /* of its keys and values */
 
 struct st_pack_record {
 	struct str key, value;

@@ -9,6 +9,8 @@
 #include "storage/engine/packs_int.h"
 
 #define BACKOFF_MAX 64u
+/* A run that changes this share of a pack leaves it whole. */
+#define DENSE_FRACTION 8u
 
 struct st_pack_record
 st_draft_record(const struct draft *d, const struct draft_record *r)
@@ -143,19 +145,7 @@ store_stretch(struct st_packer *x, struct packed_file *pf, struct stretch *s)
 }
 
 /* A record that has changed is likely to change again, and then costs least if
- * it is loose. Its neighbours become loose with it, so that a pack is split
- * only a few times. */
-static bool
-is_near_change(const struct draft *d, uint32_t i)
-{
-	uint32_t first = i - i % PACK_RECORDS_MIN;
-
-	for (i = first; i < d->n && i < first + PACK_RECORDS_MIN; i++)
-		if (d->records[i].changed)
-			return true;
-	return false;
-}
-
+ * it is loose. */
 static void
 store_records(struct st_packer *x, struct packed_file *pf, bool splits)
 {
@@ -168,7 +158,7 @@ store_records(struct st_packer *x, struct packed_file *pf, bool splits)
 		struct st_pack_record r = st_draft_record(d, &d->records[i]);
 		size_t bytes = r.key.len + r.value.len;
 		bool loose = bytes > PACK_RECORD_BYTES ||
-			     (splits && is_near_change(d, i));
+			     (splits && d->records[i].changed);
 
 		if (loose || s.n == ST_PACK_RECORDS ||
 		    s.bytes + bytes > ST_PACK_BYTES)
@@ -188,7 +178,7 @@ static void
 store_edit(struct st_packer *x, struct packed_file *pf)
 {
 	const struct draft *d = &pf->draft;
-	bool dense = pf->keeps_packs || d->changes * PACK_RECORDS_MIN >= d->n;
+	bool dense = pf->keeps_packs || d->changes * DENSE_FRACTION >= d->n;
 	bool splits = d->must_split || !pf->in_run || !dense;
 
 	st_note_edit(x, pf->file, key_at(d, d->highest));

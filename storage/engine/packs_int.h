@@ -17,7 +17,7 @@
 
 #define PACKED_FILES 2u /* KV_ROWS and KV_INDEX */
 /* Fewer neighbours stay loose, and so does a larger record. */
-#define PACK_RECORDS_MIN  8u
+#define PACK_RECORDS_MIN  4u
 #define PACK_RECORD_BYTES (ST_PACK_BYTES / PACK_RECORDS_MIN)
 
 #define HINT_WORDS 2048u

@@ -582,7 +582,7 @@ run_races(struct rig *r)
 	CHECK(race(r, keys(221, 222, 1), keys(200, 240, 2)) > 1);
 	CHECK(race(r, keys(300, 340, 2), keys(301, 341, 2)) > 1);
 	CHECK(race(r, keys(400, 420, 1), keys(420, 440, 1)) == 1);
-	CHECK(race(r, keys(401, 402, 1), keys(418, 419, 1)) > 1);
+	CHECK(race(r, keys(401, 402, 1), keys(417, 418, 1)) > 1);
 	engine_run(r->engine, ENGINE_LANE_POOL, ENGINE_READ, scan_all, &count);
 	CHECK(count == 20 + 21 + 21 + 40 + 40);
 }

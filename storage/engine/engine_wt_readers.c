@@ -26,7 +26,7 @@
 #define MAPPING_PER_READER (512u << 20)
 /* A search that takes this long in a cached page has stepped over many keys.
  * One exact search then follows for every WALK_SHARE_US of its time. */
-#define WALK_US       40u
+#define WALK_US       10u
 #define WALK_SHARE_US 4u
 #define EXACT_MAX     65536u
 

@@ -282,10 +282,15 @@ op_close(struct kv_cur *c)
 	c->ops->close(c);
 }
 
+/* The keys of a draft need no page. The search for one of a run would also walk
+ * over all the packs that the job has yet to commit. */
 static void
 op_prefetch(struct kv *kv, enum kv_file f, struct str key)
 {
-	kv->packer->engine->prefetch(kv, f, key);
+	struct st_packer *x = kv->packer;
+
+	if (f >= PACKED_FILES || !st_draft_covers(&x->files[f].draft, key))
+		x->engine->prefetch(kv, f, key);
 }
 
 static uint64_t

@@ -10,7 +10,10 @@ import signal
 import struct
 import subprocess
 import tempfile
+import threading
 from unittest.mock import patch
+
+import psycopg2.errors
 
 from lib import HERE, LONG, TOP, Cluster, Workload, Writer, main
 from claims import Failed, check, claim, equal, wait_for
@@ -172,6 +175,71 @@ def a_unique_index_that_is_stored_once_survives_power_loss():
         values = "select s * 100 + w from load"
         equal(c.query(f"set enable_seqscan = off; {values} order by 1"),
               sorted(c.query(values)))
+
+
+LOADED = 30_000
+ROWS = f"select g, -g, g % 97 from generate_series(1, {LOADED}) g"
+STEPS = ["create table t{n} (k int not null, u int, v int)",
+         "insert into t{n} " + ROWS,
+         "alter table t{n} add constraint u{n} unique (u)",
+         "alter table t{n} add constraint k{n} primary key (k)",
+         "create index v{n} on t{n} (v)",
+         "alter table t{n} alter v type bigint",
+         "create table copy{n} as select *, repeat('x', 100) from t{n}"]
+
+
+def restore_until_the_power_fails(c, n, done):
+    try:
+        cur = c.connect(0).cursor()
+        for step in STEPS:
+            cur.execute(step.replace("{n}", str(n)))
+            done.append(step)
+    except psycopg2.Error:
+        pass
+
+
+def is_checked(c, index):
+    try:
+        c.query(f"select bt_index_check('{index}', true)")
+    except psycopg2.errors.ObjectNotInPrerequisiteState:
+        return False
+    return True
+
+
+def check_restored(c, n, steps):
+    """The step after the acknowledged ones has happened wholly or not at all."""
+    total = LOADED * (LOADED + 1) // 2
+    whole = [(LOADED, total, -total)]
+    found = c.query(f"select count(*), sum(k), sum(u) from t{n}")
+    check(found == whole or (steps < 2 and found[0][0] == 0), n, steps, found)
+    if c.query(f"select to_regclass('copy{n}') is not null") == [(True,)]:
+        equal(c.query(f"select count(*), sum(k), sum(u) from copy{n}"), whole)
+    else:
+        check(steps < len(STEPS), "the copy is lost")
+    for index in "ukv"[:max(steps - 2, 0)]:
+        wait_for(lambda name=f"{index}{n}": is_checked(c, name), 120,
+                 "the interrupted step is undone")
+
+
+@claim
+def each_step_of_a_restore_survives_power_loss_wholly_or_not_at_all():
+    with cluster_on_disks(groups=1, sharding="range") as c:
+        c.wait_works()
+        c.query("create extension amcheck")
+        reached = []
+        for n in range(1, len(STEPS) + 1):
+            done = []
+            restore = threading.Thread(target=restore_until_the_power_fails,
+                                       args=(c, n, done))
+            restore.start()
+            wait_for(lambda: len(done) >= n, 120, f"step {n} is acknowledged")
+            lose_power(c)
+            restore.join()
+            c.wait_works()
+            reached.append(len(done))
+        for n, steps in enumerate(reached, 1):
+            check_restored(c, n, steps)
+        equal([row[1:] for row in c.query("repair cluster")], [(0, 0, 0, 0)])
 
 
 def program_with_mutations():

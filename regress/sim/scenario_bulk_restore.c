@@ -8,6 +8,8 @@
 #include <inttypes.h>
 
 #include "regress/sim/scenarios.h"
+#include "regress/sim/script.h"
+#include "storage/runtime/node_int.h"
 
 #define SECOND     1000000ull
 #define ROWS       150u
@@ -47,6 +49,7 @@ static const char *const reads[] = {"SELECT u * 1000 + v + 500 FROM t#",
 
 struct restoring {
 	uint32_t n; /* tables that were begun */
+	bool is_damaged;
 	bool loaded[TABLES_MAX], has_key[TABLES_MAX], is_unique[TABLES_MAX];
 };
 
@@ -108,13 +111,14 @@ restore(struct client *c)
 	if (!runs(c, &r, load[0], n) || !runs(c, &r, load[1], n))
 		return;
 	s->loaded[n] = true;
-	c->run->acked++;
 	for (size_t i = 0; i < COUNT_OF(changes); i++) {
-		bool done = rng_below(&c->rng, 4) && client_connect(c) &&
-			    runs(c, &r, changes[i], n);
-
-		s->is_unique[n] |= done && i == 0;
-		s->has_key[n] |= done && i == 1;
+		if (rng_below(&c->rng, 4) == 0)
+			continue;
+		/* A build whose answer was lost may still be running. */
+		if (!runs(c, &r, changes[i], n))
+			break;
+		s->is_unique[n] |= i == 0;
+		s->has_key[n] |= i == 1;
 	}
 	client_sleep(c, rng_exp(&c->rng, SECOND));
 }
@@ -128,20 +132,19 @@ transfer(struct client *c, uint32_t n)
 	    (from + 1 + (uint32_t)rng_below(&c->rng, ROWS - 1)) % ROWS;
 	struct sim_pg_result r;
 
-	if (runs(c, &r, "BEGIN ISOLATION LEVEL REPEATABLE READ", n) &&
-	    runs(c, &r,
-		arena_printf(c->arena,
-		    "UPDATE t# SET v = v - 1, k = k + 1 - 2 * (k %% 2) WHERE "
-		    "u = %u",
-		    U_OF(from)),
-		n) &&
-	    runs(c, &r,
-		arena_printf(
-		    c->arena, "UPDATE t# SET v = v + 1 WHERE u = %u", U_OF(to)),
-		n) &&
-	    runs(c, &r, "COMMIT", n))
-		c->run->acked++;
-	else
+	if (!(runs(c, &r, "BEGIN ISOLATION LEVEL REPEATABLE READ", n) &&
+		runs(c, &r,
+		    arena_printf(c->arena,
+			"UPDATE t# SET v = v - 1, k = k + 1 - 2 * (k %% 2) "
+			"WHERE "
+			"u = %u",
+			U_OF(from)),
+		    n) &&
+		runs(c, &r,
+		    arena_printf(c->arena,
+			"UPDATE t# SET v = v + 1 WHERE u = %u", U_OF(to)),
+		    n) &&
+		runs(c, &r, "COMMIT", n)))
 		client_leave(c);
 	client_sleep(c, rng_exp(&c->rng, SECOND / 5));
 }
@@ -260,4 +263,85 @@ const struct scenario scenario_bulk_power = {
     .work = work,
     .check = check,
     .apart = true,
+};
+
+/* ---- a damaged pack ---- */
+
+static void
+shape_three(struct fleet_conf *f)
+{
+	shape(f);
+	f->nodes = 3;
+	f->ordered = f->shuffle_shards = f->witness = false;
+	f->min_groups = 0;
+	f->split_bytes = f->spread_bytes = 0;
+	f->no_shortcuts = false;
+}
+
+static void
+load_one(struct client *c)
+{
+	struct sim_pg_result r;
+
+	state_of(c->run)->n = 1;
+	state_of(c->run)->loaded[0] =
+	    client_insist(c, &r, "CREATE TABLE t0 " COLUMNS) &&
+	    client_insist(c, &r, "ALTER TABLE t0 ADD PRIMARY KEY (k)") &&
+	    client_insist(c, &r, "CREATE INDEX ON t0 (v)") &&
+	    client_insist(c, &r, "INSERT INTO t0 %s", QUERY);
+}
+
+/* Flips a bit among the first lengths, so that the pack cannot be decoded. */
+static bool
+damage_pack(struct client *c)
+{
+	struct fleet_node *n = &c->run->fleet->nodes[rng_below(&c->rng, 2)];
+	struct str pack;
+	struct buf from;
+
+	if (!n->ready)
+		return false;
+	buf_init(&from, c->arena);
+	buf_be32(&from, script_table_id(n->node->catalog.snap, "t0"));
+	pack = engine_mem_pack(n->disk.disk, KV_ROWS, buf_view(&from));
+	if (pack.len)
+		((char *)(uintptr_t)pack.p)[2 + rng_below(&c->rng, 8)] ^= 1;
+	return pack.len > 0;
+}
+
+static void
+read_or_damage(struct client *c)
+{
+	struct sim_pg_result r;
+
+	if (!client_connect(c))
+		return;
+	if (c->index != LOADER) {
+		read_table(c, 0);
+	} else if (!state_of(c->run)->is_damaged && damage_pack(c)) {
+		state_of(c->run)->is_damaged = true;
+		client_sleep(c, rng_exp(&c->rng, SECOND));
+		client_insist(c, &r, "REPAIR CLUSTER");
+	}
+}
+
+static void
+check_repaired(struct client *c)
+{
+	if (!state_of(c->run)->is_damaged)
+		run_fail(c->run, "no node had a pack to damage");
+	check(c);
+}
+
+const struct scenario scenario_damaged_pack = {
+    .name = "damaged_pack",
+    .claim = "no read misses the rows of a damaged pack, and they are repaired",
+    .clients = 3,
+    .faults_not = CHAOS_ALL,
+    .think_us = 150000,
+    .replication = 3,
+    .shape = shape_three,
+    .setup = load_one,
+    .work = read_or_damage,
+    .check = check_repaired,
 };

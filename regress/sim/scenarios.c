@@ -845,15 +845,16 @@ const struct scenario *const scenarios[] = {&durable, &counter, &race, &reg,
     &scenario_index_pages, &scenario_own_duplicate, &scenario_bulk,
     &scenario_sorted_build, &scenario_change_buffer, &scenario_load,
     &scenario_load_takeover, &scenario_bulk_restore, &scenario_bulk_power,
-    &scenario_reindex_writers, &scenario_users, &scenario_known,
-    &scenario_driven, &scenario_riders, &scenario_amcheck, &scenario_tasks,
-    &scenario_nearest, &scenario_chunked_build, &scenario_rare_faults,
-    &scenario_slot_advance, &scenario_slot_fence, &scenario_lost_group,
-    &scenario_lost_shards, &scenario_lost_handover, &scenario_lost_range,
-    &scenario_failover_wide, &scenario_costly, &scenario_poison_scan,
-    &scenario_unique_cold, &scenario_assumed_values, &scenario_attached_draw,
-    &scenario_folded, &scenario_folded_build, &scenario_failover_idle,
-    &scenario_lost_history, &scenario_lock_share, NULL};
+    &scenario_damaged_pack, &scenario_reindex_writers, &scenario_users,
+    &scenario_known, &scenario_driven, &scenario_riders, &scenario_amcheck,
+    &scenario_tasks, &scenario_nearest, &scenario_chunked_build,
+    &scenario_rare_faults, &scenario_slot_advance, &scenario_slot_fence,
+    &scenario_lost_group, &scenario_lost_shards, &scenario_lost_handover,
+    &scenario_lost_range, &scenario_failover_wide, &scenario_costly,
+    &scenario_poison_scan, &scenario_unique_cold, &scenario_assumed_values,
+    &scenario_attached_draw, &scenario_folded, &scenario_folded_build,
+    &scenario_failover_idle, &scenario_lost_history, &scenario_lock_share,
+    NULL};
 
 const struct scenario *
 scenario_named(const char *name)

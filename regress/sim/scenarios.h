@@ -84,6 +84,7 @@ extern const struct scenario scenario_change_buffer;
 extern const struct scenario scenario_chunked_build;
 extern const struct scenario scenario_bulk_restore;
 extern const struct scenario scenario_bulk_power;
+extern const struct scenario scenario_damaged_pack;
 extern const struct scenario scenario_load;
 extern const struct scenario scenario_load_takeover;
 extern const struct scenario scenario_witness_crash;

@@ -159,8 +159,8 @@ insert_new(struct wt_kv *kv, WT_CURSOR *c)
 	c->flags |= WT_CURSTD_OVERWRITE;
 	if (r == WT_DUPLICATE_KEY)
 		kv->kv.only_new = false;
-	else if (fine(kv, "insert", r))
-		kv->churn.in_runs++;
+	else
+		fine(kv, "insert", r);
 }
 
 static void

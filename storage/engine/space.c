@@ -51,8 +51,8 @@ struct st_space {
 	struct st_tidy tidy;
 	uint64_t began_us; /* of the thread */
 	_Atomic uint64_t written, dropped;
-	/* The sums of st_churn over the bulk jobs since the last repacking. */
-	_Atomic uint64_t bulk, keys, in_runs;
+	/* The bytes of bulk jobs since the last repacking. */
+	_Atomic uint64_t bulk;
 	_Atomic bool trimmed, uncommitted;
 	bool reclaimed;
 	uint64_t next_us;
@@ -222,18 +222,13 @@ wants_compaction(struct st_space *s, uint64_t now)
 static bool
 wants_repacking(struct st_space *s)
 {
-	uint64_t bulk = atomic_load(&s->bulk), keys = atomic_load(&s->keys);
-	uint64_t in_runs = atomic_load(&s->in_runs);
+	uint64_t bulk = atomic_load(&s->bulk);
 	uint64_t limit = s->conf->checkpoint_log_bytes;
 
 	if (s->room != ENGINE_ROOM_OK ||
-	    (bulk < BULK_PER_LOG * limit &&
-		!st_tidy_wants_packing(keys, in_runs, limit) &&
-		!(bulk && s->compact && s->gentle)))
+	    (bulk < BULK_PER_LOG * limit && !(bulk && s->compact && s->gentle)))
 		return false;
 	atomic_fetch_sub(&s->bulk, bulk);
-	atomic_fetch_sub(&s->keys, keys);
-	atomic_fetch_sub(&s->in_runs, in_runs);
 	return true;
 }
 
@@ -402,11 +397,8 @@ void
 st_space_note(struct st_space *s, const struct st_churn *c)
 {
 	atomic_fetch_add(&s->written, c->written);
-	if (c->written >= BULK_BYTES) {
+	if (c->written >= BULK_BYTES)
 		atomic_fetch_add(&s->bulk, c->written);
-		atomic_fetch_add(&s->keys, c->keys);
-		atomic_fetch_add(&s->in_runs, c->in_runs);
-	}
 	if (c->dropped)
 		atomic_fetch_add(&s->dropped, c->dropped);
 	if (c->trimmed)

@@ -13,9 +13,6 @@
  * page was just written to the end of the file. So it is repeated after a drop,
  * at these distances, from the last one to the first. */
 static const uint64_t repeat_us[] = {45000000, 15000000, 5000000};
-/* About the memory that a short row takes until its page is packed. */
-#define UNPACKED_KEY_BYTES 128u
-#define RUN_KEYS_PER_OTHER 8u
 
 void
 st_tidy_note(struct st_tidy *t, uint64_t now_us, const struct st_churn *c)
@@ -89,14 +86,4 @@ st_tidy_end(struct st_tidy *t, bool finished, bool shrank)
 		t->retries = 0;
 	else if (!shrank && t->retries > 0)
 		t->retries--;
-}
-
-/* The pages that runs have filled do not change again, so packing them early
- * adds no write. Other keys would have their pages written at every repacking.
- */
-bool
-st_tidy_wants_packing(uint64_t keys, uint64_t in_runs, uint64_t limit)
-{
-	return in_runs >= limit / UNPACKED_KEY_BYTES &&
-	       keys <= in_runs + in_runs / RUN_KEYS_PER_OTHER;
 }

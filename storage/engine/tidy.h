@@ -4,9 +4,7 @@
  * 1. after tables or indexes were dropped that were a fair part of the data,
  *    and three more times within about a minute;
  * 2. when the node has become quiet after many writes; and
- * 3. when it is quiet and has trimmed its Raft logs soon after either.
- *
- * It also decides when a bulk load has filled enough pages to repack them. */
+ * 3. when it is quiet and has trimmed its Raft logs soon after either. */
 #ifndef STORAGE_ENGINE_TIDY_H
 #define STORAGE_ENGINE_TIDY_H
 
@@ -18,7 +16,6 @@ struct st_churn {
 	uint64_t written; /* bytes */
 	uint64_t dropped; /* bytes of dropped tables and indexes */
 	uint64_t keys;    /* that were written or deleted */
-	uint64_t in_runs; /* of those, new keys that follow other new ones */
 	bool trimmed;     /* a range of keys of unknown size was removed */
 	bool uncommitted; /* a large transaction is still writing */
 };
@@ -45,9 +42,5 @@ bool st_tidy_follows_drop(const struct st_tidy *t, uint64_t now_us);
  */
 bool st_tidy_begin(struct st_tidy *t, uint64_t now_us, uint64_t file_bytes);
 void st_tidy_end(struct st_tidy *t, bool finished, bool shrank);
-
-/* Whether nearly all `keys` since the last repacking came in runs (st_churn),
- * and take `limit` bytes of the cache. */
-bool st_tidy_wants_packing(uint64_t keys, uint64_t in_runs, uint64_t limit);
 
 #endif

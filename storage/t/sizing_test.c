@@ -219,16 +219,6 @@ a_quiet_node_compacts_once(void)
 	CHECK(seconds_until(&t, &now, trim) == 0);
 }
 
-static void
-only_runs_of_new_keys_are_packed_early(void)
-{
-	CHECK(!st_tidy_wants_packing(0, 0, 256 * MB));
-	CHECK(!st_tidy_wants_packing(1000000, 1000000, 256 * MB));
-	CHECK(st_tidy_wants_packing(2300000, 2200000, 256 * MB));
-	/* Each row also has an index entry. */
-	CHECK(!st_tidy_wants_packing(4400000, 2200000, 256 * MB));
-}
-
 static uint64_t
 scan_cache(char *cache, char *percent)
 {
@@ -269,6 +259,4 @@ CU_MAIN("sizing",
 	a_long_transaction_postpones_compaction},
     {"a_busy_node_compacts_only_after_a_large_drop",
 	a_busy_node_compacts_only_after_a_large_drop},
-    {"only_runs_of_new_keys_are_packed_early",
-	only_runs_of_new_keys_are_packed_early},
     {"a_quiet_node_compacts_once", a_quiet_node_compacts_once})

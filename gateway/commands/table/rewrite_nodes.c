@@ -254,11 +254,16 @@ copy_pages(struct gw_node_copy *c, const struct gw_node_copy_def *def)
 	    .arg = c,
 	    .accept = accept};
 	struct gw_phase *phase = gw_phase_new(c->task, c->arena, &pages);
+	struct err *e;
 
 	gw_phase_add_rows(phase, &(struct gw_raw_request){c->table,
 				     .until = c->snapshot->kept.stamp});
-	TRY(gw_phase_run(phase));
-	return gw_copy_flush(c->copier);
+	e = gw_phase_run(phase);
+	/* A page declines a row that fails, so this is about one of the tables.
+	 */
+	if (e && err_is(e, ERRCODE_UNDEFINED_TABLE))
+		c->task->stmt->stale = true;
+	return e ? e : gw_copy_flush(c->copier);
 }
 
 typedef struct err *row_taker(

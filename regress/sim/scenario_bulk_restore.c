@@ -90,10 +90,11 @@ is_state(const struct sim_pg_result *r, const char *sqlstate)
 static bool
 runs(struct client *c, struct sim_pg_result *r, const char *sql, uint32_t n)
 {
+	bool exists = state_of(c->run)->loaded[n];
+
 	return client_in_block(c, c->connects, r, client_numbered(c, sql, n)) &&
 	       !is_state(r, ERRCODE_SNAPSHOT_TOO_OLD) &&
-	       !(is_state(r, ERRCODE_UNDEFINED_TABLE) &&
-		   !state_of(c->run)->loaded[n]) &&
+	       !(is_state(r, ERRCODE_UNDEFINED_TABLE) && !exists) &&
 	       client_went_well(c, r);
 }
 

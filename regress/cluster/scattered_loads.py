@@ -11,6 +11,8 @@ from pathlib import Path
 from unittest import mock
 from urllib.request import ProxyHandler, build_opener
 
+import psycopg2
+
 from lib import Cluster, Process, free_ports, main
 from claims import check, claim, equal, wait_for
 
@@ -242,15 +244,21 @@ def a_rewrite_fills_an_index_of_its_own_block() -> None:
 
 @claim
 def a_bulk_write_waits_only_for_locks_on_its_rows() -> None:
-    insert = ("set lock_timeout = '200ms';"
-              "insert into {} select generate_series(1, 1000)")
+    """In a block, the insert would lock its keys before it writes them."""
+    insert = "insert into {} select generate_series(1, 1000)"
     with Cluster(nodes=1, gateways=1, groups=1) as c:
         c.query("create table t (n int primary key);"
                 "create table u (like t including all)")
         cur = c.connect().cursor()
         cur.execute("begin; insert into t values (500)")
-        equal(c.refusal(insert.format("u")), None)
-        equal(c.refusal(insert.format("t")).pgcode, "55P03")
+        writer = c.connect().cursor()
+        writer.execute("set lock_timeout = '200ms'")
+        writer.execute(insert.format("u"))
+        try:
+            writer.execute(insert.format("t"))
+            check(False, "the insert has passed a lock")
+        except psycopg2.Error as e:
+            equal(e.pgcode, "55P03")
         cur.execute("commit")
         equal(c.query("select n from t"), [(500,)])
 

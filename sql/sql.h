@@ -317,13 +317,6 @@ struct err *sql_insert_row(struct sql_inserter *in, const struct val *vals);
 uint64_t sql_insert_excluded(const struct sql_inserter *in);
 /* Whether it fires no trigger, and no function of it depends on the table. */
 bool sql_insert_is_plain(const struct sql_inserter *in);
-/* Passes the rows so far to the source, without ending the statement. */
-struct err *sql_insert_flush(struct sql_inserter *in);
-/* Replaces a plain inserter that was just flushed by one for a copy of its
- * table. The caller checks the foreign keys, also for the rows so far. */
-struct err *sql_insert_redirect(struct sql_inserter **in,
-    const struct sql_env *env, const struct cl_table *t,
-    struct sql_source *src);
 struct err *sql_insert_end(struct sql_inserter *in, uint64_t *rows);
 
 /* As sql_prepared.triggers_run_sql, for COPY FROM (CL_TRIGGER_INSERT) and

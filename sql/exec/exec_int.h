@@ -345,8 +345,6 @@ void sql_batch_defaults(struct sql_batch *b, struct expr **defaults);
 /* vals by table column; copied. */
 struct err *sql_batch_add(struct sql_batch *b, const struct val *vals);
 struct err *sql_batch_flush(struct sql_batch *b);
-/* Writes the rows so far; more may follow. */
-struct err *sql_batch_write(struct sql_batch *b);
 /* Writes the rows before the one that is being computed, which stays valid.
  * Later rows are written one by one. The batch must not be `writing`. */
 struct err *sql_batch_go_stepwise(struct sql_batch *b);

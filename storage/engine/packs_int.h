@@ -16,9 +16,10 @@
 #include "storage/engine/packs.h"
 
 #define PACKED_FILES 2u /* KV_ROWS and KV_INDEX */
-/* Fewer neighbours stay loose, and so does a larger record. */
+/* Fewer neighbours stay loose. So does a larger record, which gains little,
+ * and makes lookups beyond the cache read more. */
 #define PACK_RECORDS_MIN  4u
-#define PACK_RECORD_BYTES (ST_PACK_BYTES / PACK_RECORDS_MIN)
+#define PACK_RECORD_BYTES 256u
 
 #define HINT_WORDS 2048u
 #define ID_CLASSES 64u

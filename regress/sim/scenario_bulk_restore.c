@@ -9,7 +9,7 @@
 
 #include "regress/sim/scenarios.h"
 #include "regress/sim/script.h"
-#include "storage/runtime/node_int.h"
+#include "storage/runtime/catalog.h"
 
 #define SECOND     1000000ull
 #define ROWS       150u

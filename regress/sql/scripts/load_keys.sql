@@ -6,7 +6,7 @@ begin
 end $$;
 
 -- The usual case, with indexes that precede the key.
-create table a (id bigint not null, n int, note text);
+create table a (id bigint not null, n int, note text) with (sharding = 'range');
 select fill('a');
 alter table a add constraint a_note_key unique (note);
 create index a_n on a (n);
@@ -46,7 +46,7 @@ alter table b add primary key (id);
 delete from b where n = 600;
 alter table b add primary key (id);
 select * from b where id > 597 order by id;
-create table c (id smallint not null, n int, note text);
+create table c (id smallint not null, n int, note text) with (sharding = 'range');
 select fill('c', 'case when g > 500 then -g else g end');
 insert into c values (0, 601, 'later');
 select array(select id from c offset 498 limit 4), array(select id from c offset 599);

@@ -1,12 +1,14 @@
 /* A record of the Raft log, and the entries in it. The same bytes are also read
  * as the index entries that the sandbox derives for a row, as a pack of old row
  * versions, as a list of tombstones, as a membership record, as logged locks,
- * as a minute of the metrics history, and as a pack of rows. */
+ * as a minute of the metrics history, as a pack of rows, and as the record of a
+ * buffered run. */
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "storage/engine/kv.h"
 #include "storage/engine/membership.h"
 #include "storage/engine/pack.h"
+#include "storage/engine/run_store.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/derive.h"
 #include "storage/rows/history_delta.h"
@@ -256,6 +258,15 @@ read_as_packed_rows(struct str value)
 		       st_pack_find(&p, st_pack_key(&p, i)) == i);
 }
 
+static void
+read_as_buffered_run(struct str value)
+{
+	struct st_buffered_run r;
+
+	if (st_run_decode(value, &r))
+		ASSERT(is_within(r.first, value) && is_within(r.last, value));
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -268,6 +279,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	read_as_derived(record);
 	read_as_pack(record);
 	read_as_packed_rows(record);
+	read_as_buffered_run(record);
 	read_as_delta(record);
 	read_as_passed(record);
 	read_as_minute(record);

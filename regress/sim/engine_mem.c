@@ -6,7 +6,7 @@
 
 #include "base/map.h"
 #include "cluster/key.h"
-#include "regress/sim/mem_map.h"
+#include "regress/sim/mem_buffer.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/pack.h"
 #include "storage/engine/packs.h"
@@ -906,7 +906,7 @@ next_stored(struct stored *s, enum kv_file f)
 	ASSERT(!s->node || str_cmp(previous, s->key) < 0);
 }
 
-/* The same, with the change buffer if it is KV_INDEX. */
+/* The same, with the change buffer. */
 struct records {
 	enum kv_file file;
 	struct stored stored;
@@ -917,34 +917,23 @@ static void
 records_from(struct records *r, const struct engine_mem_disk *d,
     struct arena *a, enum kv_file f, struct str from)
 {
-	struct buf key;
-
 	r->file = f;
-	r->buffered = NULL;
+	r->buffered = mem_buffered_from(a, &d->files[KV_META], f, from);
 	stored_from(&r->stored, d, f, from);
-	if (f != KV_INDEX)
-		return;
-	buf_init(&key, a);
-	buf_str(&key, ST_BUFFERED_PREFIX);
-	buf_str(&key, from);
-	r->buffered = mem_map_from(&d->files[KV_META], buf_view(&key));
 }
 
 static bool
 next_record(struct records *r, struct str *key, struct str *val)
 {
-	while (r->buffered &&
-	       str_has_prefix(r->buffered->key, ST_BUFFERED_PREFIX)) {
+	while (r->buffered) {
 		const struct mem_node *n = r->buffered;
 		int order;
 
-		*key = str_skip(n->key, ST_BUFFERED_PREFIX.len);
+		*key = n->key;
 		order = r->stored.node ? str_cmp(*key, r->stored.key) : -1;
 		if (order > 0)
 			break;
 		r->buffered = n->next[0];
-		if (!n->val.len)
-			continue;
 		if (!order)
 			next_stored(&r->stored, r->file);
 		if (str_eq(n->val, ST_BUFFERED_REMOVAL))

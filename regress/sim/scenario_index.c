@@ -456,3 +456,41 @@ const struct scenario scenario_index = {
     .work = work,
     .check = check,
 };
+
+/* Rows that move together, so that their entries form a run. */
+static void
+move_many(struct client *c)
+{
+	uint64_t k = rng_below(&c->rng, ROWS), started;
+	struct sim_pg_result r;
+
+	if (client_query(c, &r, &started,
+		"UPDATE u SET n = %u + (n + k) %% 50 WHERE k BETWEEN %" PRIu64
+		" AND %" PRIu64 " AND k %% %u <> 0",
+		MOVING, k, k + rng_below(&c->rng, 60), STILL))
+		client_expect_fair(c, &r);
+}
+
+static void
+work_in_batches(struct client *c)
+{
+	if (c->index > 5)
+		move_many(c);
+	else
+		work(c);
+}
+
+const struct scenario scenario_buffered_runs = {
+    .name = "buffered_runs",
+    .claim = "an index and its history are right while their changes are in "
+	     "sorted runs",
+    .clients = 8,
+    .faults = CHAOS_NODE_KILL,
+    .faults_not = CHAOS_APART | CHAOS_HOUR,
+    .think_us = 15000,
+    .log_retention = 4096,
+    .shape = shape_buffered,
+    .setup = setup,
+    .work = work_in_batches,
+    .check = check,
+};

@@ -81,6 +81,7 @@ extern const struct scenario scenario_tasks;
 extern const struct scenario scenario_index_pages;
 extern const struct scenario scenario_bulk, scenario_sorted_build;
 extern const struct scenario scenario_change_buffer;
+extern const struct scenario scenario_buffered_runs;
 extern const struct scenario scenario_chunked_build;
 extern const struct scenario scenario_bulk_restore;
 extern const struct scenario scenario_bulk_power;

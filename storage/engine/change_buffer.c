@@ -2,7 +2,6 @@
  * merge goes once through all its keys. */
 #include "storage/engine/change_buffer.h"
 
-#include <pthread.h>
 #include <stdatomic.h>
 
 #include "base/metrics.h"
@@ -11,6 +10,7 @@
 #include "storage/engine/cold_indexes.h"
 #include "storage/engine/packs.h"
 #include "storage/engine/prefetch.h"
+#include "storage/engine/presence.h"
 
 #define LOWER_GUARD STR("i\0")
 #define UPPER_GUARD STR("i\2")
@@ -33,22 +33,22 @@
 #define PAGE_BYTES        (32u << 10)
 #define STOP_DISTANCE     64u
 
-/* An odd epoch means that entries may be buffered. */
-enum { EPOCH_UNKNOWN, EPOCH_FOUND_USED, EPOCH_FOUND_EMPTY };
+/* Runs need no cache, so an index's may be this many times the buffer's size.
+ */
+#define RUNS_FACTOR      16u
+#define RUN_RECORD_BYTES 256u /* of the cache, while a job moves it */
+#define RUN_RECORDS_MAX  8192u
 
 struct st_change_buffer {
-	_Atomic uint64_t epoch;
-	_Atomic uint32_t batch_min;
+	struct st_presence presence;
+	struct st_runs *runs;
+	_Atomic uint32_t batch_min, run_min;
 	_Atomic uint64_t limit;
 	_Atomic bool takes_removals;
 	_Atomic uint64_t added, merged; /* bytes; merged <= added */
 	_Atomic int retrying;
 	_Atomic uint64_t bulk_until; /* `added` after the last bulk job */
 	struct st_cold_indexes *cold;
-
-	pthread_mutex_t lock; /* for these two, and to advance a known epoch */
-	uint32_t writers;
-	bool undisturbed; /* no writer has run since the pass began */
 
 	/* The loop owns the rest. */
 	struct arena *arena;
@@ -65,7 +65,8 @@ st_change_buffer_new(struct arena *a)
 {
 	struct st_change_buffer *b = NEW(a, struct st_change_buffer);
 
-	pthread_mutex_init(&b->lock, NULL);
+	st_presence_init(&b->presence);
+	b->runs = st_runs_new(a);
 	b->arena = a;
 	b->cold = st_cold_indexes_new(a);
 	buf_init(&b->position, a);
@@ -84,6 +85,12 @@ void
 st_change_buffer_allow_removals(struct st_change_buffer *b)
 {
 	atomic_store(&b->takes_removals, true);
+}
+
+void
+st_change_buffer_allow_runs(struct st_change_buffer *b, uint32_t entries)
+{
+	atomic_store(&b->run_min, entries);
 }
 
 uint64_t
@@ -114,18 +121,27 @@ st_change_buffer_is_full(const struct st_change_buffer *b)
 	return size_of(b) >= present_limit(b);
 }
 
+static bool
+has_records(const struct st_change_buffer *b)
+{
+	return st_presence_is_used(&b->presence) || b->has_stops;
+}
+
 bool
 st_change_buffer_is_used(const struct st_change_buffer *b)
 {
-	return atomic_load(&b->epoch) % 2 || b->has_stops;
+	return has_records(b) || st_runs_are_used(b->runs);
 }
 
 /* ---- jobs ---- */
 
-uint64_t
+struct st_buffer_epoch
 st_change_buffer_epoch(const struct st_change_buffer *b)
 {
-	return b ? atomic_load(&b->epoch) : EPOCH_FOUND_EMPTY;
+	if (!b)
+		return (struct st_buffer_epoch){0, 0};
+	return (struct st_buffer_epoch){
+	    st_presence_epoch(&b->presence), st_runs_epoch(b->runs)};
 }
 
 static bool
@@ -139,43 +155,35 @@ has_record(struct kv *kv, struct str prefix)
 	return found;
 }
 
-/* Nothing changes the buffer while the epoch is unknown. */
 static void
 discover(struct kv *kv, struct st_change_buffer *b)
 {
 	bool used =
 	    has_record(kv, ST_BUFFERED_PREFIX) && !mutate("buffer_forgotten");
-	uint64_t unknown = EPOCH_UNKNOWN;
 
 	CODE_PROBE("buffer_recovered", used);
 	if (!kv_failed(kv))
-		atomic_compare_exchange_strong(&b->epoch, &unknown,
-		    used ? EPOCH_FOUND_USED : EPOCH_FOUND_EMPTY);
+		st_presence_found(&b->presence, used);
 }
 
-/* The epoch is odd from before a writer's commit until after that of the merge.
- * So a snapshot that is taken within one even epoch has no buffered entry. */
 void
 st_change_buffer_begin(
-    struct kv *kv, struct st_change_buffer *b, uint64_t epoch)
+    struct kv *kv, struct st_change_buffer *b, struct st_buffer_epoch epoch)
 {
-	if (epoch == EPOCH_UNKNOWN)
+	kv->buffered = (struct st_buffer_job){.buffer = b};
+	if (!b)
+		return;
+	if (epoch.entries == ST_PRESENCE_UNKNOWN)
 		discover(kv, b);
-	kv->buffered = (struct st_buffer_job){.buffer = b,
-	    .visible = epoch % 2 || epoch != st_change_buffer_epoch(b)};
+	kv->buffered.visible =
+	    st_presence_is_visible(&b->presence, epoch.entries);
+	st_runs_begin(kv, b->runs, epoch.runs);
 }
 
 static void
 join(struct kv *kv)
 {
-	struct st_change_buffer *b = kv->buffered.buffer;
-
-	pthread_mutex_lock(&b->lock);
-	ASSERT(atomic_load(&b->epoch) != EPOCH_UNKNOWN);
-	atomic_fetch_or(&b->epoch, 1);
-	b->writers++;
-	b->undisturbed &= mutate("buffer_hidden_early");
-	pthread_mutex_unlock(&b->lock);
+	st_presence_join(&kv->buffered.buffer->presence);
 	kv->buffered.joined = kv->buffered.visible = true;
 	if (has_record(kv, LOWER_GUARD))
 		return;
@@ -188,15 +196,14 @@ st_change_buffer_end(struct kv *kv, bool committed)
 {
 	struct st_change_buffer *b = kv->buffered.buffer;
 
+	st_runs_end(kv);
 	if (!kv->buffered.joined)
 		return;
 	if (committed)
 		atomic_fetch_add(&b->added, kv->buffered.added);
 	if (committed && kv->buffered.is_bulk)
 		atomic_store(&b->bulk_until, atomic_load(&b->added));
-	pthread_mutex_lock(&b->lock);
-	b->writers--;
-	pthread_mutex_unlock(&b->lock);
+	st_presence_leave(&b->presence);
 }
 
 void
@@ -217,9 +224,11 @@ st_entry_batch_begin(struct kv *kv, uint32_t n)
 
 	if (!least || n < least || (j->walks && !j->visible))
 		return (struct st_entry_batch){.kv = kv};
+	least = atomic_load(&j->buffer->run_min);
 	return (struct st_entry_batch){.kv = kv,
 	    .eligible = true,
 	    .measures = true,
+	    .is_large = least && n >= least && !j->walks,
 	    .read = kv->ops->bytes_read(kv)};
 }
 
@@ -235,14 +244,20 @@ misses_cache(struct st_entry_batch *x)
 	return x->excess > EXCESS_MAX;
 }
 
+/* Once an index has runs, any other write has to search them all. */
 void
-st_entry_batch_step(struct st_entry_batch *x)
+st_entry_batch_step(struct st_entry_batch *x, struct str entry)
 {
 	struct st_buffer_job *j = &x->kv->buffered;
 
-	if (!x->eligible || x->written++ % WATCH_ENTRIES || kv_failed(x->kv))
+	if (!x->eligible || j->runs.appends || x->written++ % WATCH_ENTRIES ||
+	    kv_failed(x->kv))
 		return;
-	x->measures = x->measures && !misses_cache(x);
+	x->measures = x->measures && !misses_cache(x) &&
+		      !(x->is_large && st_runs_exist(x->kv, entry));
+	if (!x->measures && x->is_large && st_runs_start(x->kv, entry))
+		return;
+	x->is_large &= x->measures;
 	j->diverts = !x->measures && size_of(j->buffer) + j->added <
 					 2 * atomic_load(&j->buffer->limit);
 	j->removes = atomic_load(&j->buffer->takes_removals);
@@ -255,6 +270,7 @@ void
 st_entry_batch_end(struct st_entry_batch *x)
 {
 	x->kv->buffered.diverts = false;
+	st_runs_finish(x->kv);
 }
 
 /* ---- entries of small writes ---- */
@@ -385,9 +401,7 @@ merge_job(struct kv *kv, void *arg)
 static void
 begin_pass(struct st_change_buffer *b)
 {
-	pthread_mutex_lock(&b->lock);
-	b->undisturbed = !b->writers;
-	pthread_mutex_unlock(&b->lock);
+	st_presence_begin_pass(&b->presence);
 	b->added_before_pass = atomic_load(&b->added);
 	b->pass_records = 0;
 	buf_str(&b->position, ST_BUFFERED_PREFIX);
@@ -402,10 +416,7 @@ end_pass(struct st_change_buffer *b)
 		atomic_store(&b->merged, b->added_before_pass);
 	b->has_stops = b->pass_records >= STOP_DISTANCE;
 	b->position.len = 0;
-	pthread_mutex_lock(&b->lock);
-	if (b->undisturbed && atomic_load(&b->epoch) % 2)
-		atomic_fetch_add(&b->epoch, 1);
-	pthread_mutex_unlock(&b->lock);
+	st_presence_end_pass(&b->presence);
 }
 
 /* The entries of an earlier process were never counted as added. */
@@ -434,11 +445,15 @@ bool
 st_change_buffer_merge(struct engine *e)
 {
 	struct st_change_buffer *b = e->change_buffer;
-	struct arena *owner = arena_new(b->arena, "merge");
-	struct merge m = {.arena = arena_new(NULL, "merge")};
+	struct arena *owner;
+	struct merge m;
 	bool ok;
 
 	ASSERT(b->claimed);
+	if (!has_records(b))
+		return false;
+	owner = arena_new(b->arena, "merge");
+	m = (struct merge){.arena = arena_new(NULL, "merge")};
 	arena_cleanup(owner, arena_free_ev, m.arena);
 	if (!b->position.len)
 		begin_pass(b);
@@ -454,6 +469,28 @@ st_change_buffer_merge(struct engine *e)
 		end_pass(b);
 	arena_free(owner);
 	return ok && m.records == m.records_max;
+}
+
+bool
+st_change_buffer_merge_runs(struct engine *e)
+{
+	struct st_change_buffer *b = e->change_buffer;
+	uint64_t limit = atomic_load(&b->limit);
+	uint64_t records = limit / RUN_RECORD_BYTES;
+
+	ASSERT(b->claimed);
+	return st_runs_merge(b->runs, e,
+	    &(struct st_run_limits){.bytes = RUNS_FACTOR * limit,
+		.job_records = records < RUN_RECORDS_MAX ? (uint32_t)records
+							 : RUN_RECORDS_MAX,
+		.job_read = (uint64_t)records_of_job(b) * PAGE_BYTES / 2,
+		.pauses = &b->retrying});
+}
+
+void
+st_change_buffer_age_runs(struct st_change_buffer *b)
+{
+	st_runs_age(b->runs);
 }
 
 bool

@@ -14,12 +14,13 @@
  * kv.c shows each job the union of both places, in which a buffered entry or
  * removal hides a stored entry. A merge moves an entry within one engine
  * transaction. So no code above kv.c can tell where an entry is, even after a
- * crash. */
+ * crash. Large batches are stored as sorted runs instead (buffered_runs.h). */
 #ifndef STORAGE_ENGINE_CHANGE_BUFFER_H
 #define STORAGE_ENGINE_CHANGE_BUFFER_H
 
 #include "base/buf.h"
 #include "base/engine.h"
+#include "storage/engine/buffered_runs.h"
 
 #define ST_BUFFERED_PREFIX  STR("i\1")
 #define ST_BUFFERED_FORMAT  1
@@ -34,8 +35,9 @@ struct st_buffer_job {
 	bool removes : 1;    /* while it diverts, its deletions do too */
 	bool is_bulk : 1;    /* it has buffered a large batch */
 	bool has_waited : 1; /* for the page of a sample */
-	uint32_t walks;      /* its open cursors on KV_INDEX */
+	uint32_t walks;      /* its open cursors on KV_INDEX and KV_HISTORY */
 	uint64_t added;      /* bytes */
+	struct st_runs_job runs;
 	/* Of buffered_index.c, in the job's scratch arena. */
 	uint64_t writes;
 	struct buf key, value, found;
@@ -45,11 +47,14 @@ struct st_buffer_job {
 /* ---- for an engine, on any thread; `b` may be NULL ---- */
 
 struct st_change_buffer *st_change_buffer_new(struct arena *a);
+struct st_buffer_epoch {
+	uint64_t entries, runs;
+};
 /* An attempt reads the epoch before it takes its snapshot, begins after that,
  * and ends after its commit or rollback. */
-uint64_t st_change_buffer_epoch(const struct st_change_buffer *b);
+struct st_buffer_epoch st_change_buffer_epoch(const struct st_change_buffer *b);
 void st_change_buffer_begin(
-    struct kv *kv, struct st_change_buffer *b, uint64_t epoch);
+    struct kv *kv, struct st_change_buffer *b, struct st_buffer_epoch epoch);
 void st_change_buffer_end(struct kv *kv, bool committed);
 /* Counts a job in (1) or out (-1) that has met a conflict. Merges pause for it,
  * so that they cannot make it fail again and again. */
@@ -65,6 +70,7 @@ struct st_entry_batch {
 	struct kv *kv;
 	bool eligible; /* for the buffer */
 	bool measures; /* prefetching would hide its cache misses */
+	bool is_large; /* enough for a run */
 	uint32_t written;
 	uint64_t read, excess; /* bytes */
 };
@@ -72,7 +78,7 @@ struct st_entry_batch {
 /* The caller is about to write `n` entries in key order, and calls
  * st_entry_batch_step before each. */
 struct st_entry_batch st_entry_batch_begin(struct kv *kv, uint32_t n);
-void st_entry_batch_step(struct st_entry_batch *x);
+void st_entry_batch_step(struct st_entry_batch *x, struct str entry);
 void st_entry_batch_end(struct st_entry_batch *x);
 
 /* A batch that is too small to measure calls this before each write. Its new
@@ -91,7 +97,9 @@ void st_change_buffer_configure(
     struct st_change_buffer *b, uint32_t entries, uint64_t bytes);
 /* From now on, batches that measure may also buffer their deletions. */
 void st_change_buffer_allow_removals(struct st_change_buffer *b);
-/* Whether it may have entries or stops. */
+/* From now on, those with at least so many entries may be stored as runs. */
+void st_change_buffer_allow_runs(struct st_change_buffer *b, uint32_t entries);
+/* Whether it may have entries, stops or runs. */
 bool st_change_buffer_is_used(const struct st_change_buffer *b);
 bool st_change_buffer_is_full(const struct st_change_buffer *b);
 /* Returns the bytes that jobs have added since the engine was opened. */
@@ -104,5 +112,8 @@ void st_change_buffer_release(struct st_change_buffer *b);
  * caller should pause: a pass has ended, the disk is full, or another job
  * retries. */
 bool st_change_buffer_merge(struct engine *e);
+/* As st_runs_merge and st_runs_age. */
+bool st_change_buffer_merge_runs(struct engine *e);
+void st_change_buffer_age_runs(struct st_change_buffer *b);
 
 #endif

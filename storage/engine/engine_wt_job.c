@@ -417,7 +417,8 @@ static bool
 transact(struct wt_kv *kv, const struct engine_job *job)
 {
 	WT_SESSION *s = kv->session;
-	uint64_t epoch = st_change_buffer_epoch(kv->store->change_buffer);
+	struct st_buffer_epoch epoch =
+	    st_change_buffer_epoch(kv->store->change_buffer);
 	int r;
 
 	st_packer_prepare(kv->kv.packer);

@@ -313,7 +313,7 @@ kv_open(struct kv *kv, enum kv_file f)
 	c = ops_of(kv, f)->open(kv, f);
 	c->kv = kv;
 	c->file = f;
-	kv->buffered.walks += f == KV_INDEX;
+	kv->buffered.walks += f == KV_INDEX || f == KV_HISTORY;
 	c->has_slots = has_slots(kv, f);
 	c->key = (struct buf){.len = 0};
 	c->steps = c->moves = 0;
@@ -431,7 +431,7 @@ kv_replace(struct kv_cur *c, struct str key, struct str val)
 void
 kv_close(struct kv_cur *c)
 {
-	if (c->file == KV_INDEX)
+	if (c->file == KV_INDEX || c->file == KV_HISTORY)
 		c->kv->buffered.walks--;
 	c->ops->close(c);
 }

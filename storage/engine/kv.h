@@ -13,8 +13,8 @@
 #include "storage/engine/segments.h"
 
 /* A cursor on KV_INDEX may need a second one for the change buffer, and the
- * searches for packs have their own. */
-#define KV_ENGINE_CURSORS_MAX (2 * KV_CURSORS_MAX + 6)
+ * searches for packs and runs have their own. */
+#define KV_ENGINE_CURSORS_MAX (2 * KV_CURSORS_MAX + 8)
 
 struct kv_ops {
 	bool (*get)(
@@ -101,7 +101,8 @@ bool kv_get_exact(
     struct kv *kv, enum kv_file f, struct str key, struct str *val);
 
 /* As kv_put, but returns false and writes nothing if the key is stored. That
- * takes one search, where kv_get and kv_put take two. Not for KV_INDEX. */
+ * takes one search, where kv_get and kv_put take two. Not for KV_INDEX or
+ * KV_HISTORY. */
 bool kv_put_new(struct kv *kv, enum kv_file f, struct str key, struct str val);
 
 /* Copies the row that a range with this stamp covers to `row`. Returns false if

@@ -71,18 +71,17 @@ decode_lengths(struct str value, struct st_pack *p)
 }
 
 bool
-st_pack_decode(struct str key, struct str value, struct st_pack *p)
+st_pack_read(struct str key, struct str value, struct st_pack *p)
 {
 	struct str previous;
 
-	if (value.len < HEAD_BYTES || !st_is_pack(key, value))
+	if (value.len < HEAD_BYTES || value.p[0] != ST_PACK_MARK ||
+	    value.p[1] != ST_PACK_FORMAT)
 		return false;
 	p->n = (uint8_t)value.p[2];
 	if (!p->n || p->n > ST_PACK_RECORDS || !decode_lengths(value, p))
 		return false;
 	previous = st_pack_key(p, 0);
-	if (!str_has_prefix(previous, str_of(key.p, CL_KEY_PREFIX)))
-		return false;
 	for (uint32_t i = 1; i < p->n; i++) {
 		struct str next = st_pack_key(p, i);
 
@@ -91,6 +90,13 @@ st_pack_decode(struct str key, struct str value, struct st_pack *p)
 		previous = next;
 	}
 	return str_eq(previous, key);
+}
+
+bool
+st_pack_decode(struct str key, struct str value, struct st_pack *p)
+{
+	return st_is_pack(key, value) && st_pack_read(key, value, p) &&
+	       str_has_prefix(st_pack_key(p, 0), str_of(key.p, CL_KEY_PREFIX));
 }
 
 uint32_t

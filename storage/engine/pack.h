@@ -60,6 +60,8 @@ st_pack_value(const struct st_pack *p, uint32_t i)
 void st_pack_encode(struct buf *b, const struct st_pack_record *r, uint32_t n);
 /* Returns false if the record is no pack, or a damaged one. */
 bool st_pack_decode(struct str key, struct str value, struct st_pack *p);
+/* The same for a value in this format whose keys may be of any form. */
+bool st_pack_read(struct str key, struct str value, struct st_pack *p);
 /* Returns the position of the first key from `key` on; p->n if there is none.
  */
 uint32_t st_pack_find(const struct st_pack *p, struct str key);

@@ -109,8 +109,8 @@ run_length(const struct st_index_writes *w, struct kv *kv, uint32_t first)
 static uint32_t
 declare_run(const struct st_index_writes *w, struct kv *kv, uint32_t first)
 {
-	uint32_t n =
-	    kv->packer && !kv->buffered.diverts ? run_length(w, kv, first) : 0;
+	bool is_buffered = kv->buffered.diverts || kv->buffered.runs.appends;
+	uint32_t n = kv->packer && !is_buffered ? run_length(w, kv, first) : 0;
 
 	kv_expect_run(kv, KV_INDEX, n);
 	return n;
@@ -129,7 +129,7 @@ st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 		const struct st_index_write *x = &w->list[i];
 
 		if (batch.eligible)
-			st_entry_batch_step(&batch);
+			st_entry_batch_step(&batch, x->key);
 		else
 			st_change_buffer_route(kv, x->key, !is_put(x));
 		if (i == next_run) {

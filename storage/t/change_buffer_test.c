@@ -53,7 +53,7 @@ put_cold(struct kv *kv, struct str key, struct str value)
 	struct st_entry_batch batch = st_entry_batch_begin(kv, 1);
 
 	batch.measures = false;
-	st_entry_batch_step(&batch);
+	st_entry_batch_step(&batch, key);
 	if (value.len)
 		kv_put(kv, KV_INDEX, key, value);
 	else
@@ -225,8 +225,9 @@ write_and_merge(struct rig *r)
 		    &writers[running]);
 	MUST(st_change_buffer_claim(b));
 	while (running)
-		if (st_change_buffer_is_full(b) ||
-		    st_change_buffer_added(b) >> 15 & 1)
+		if (st_change_buffer_is_used(b) &&
+		    (st_change_buffer_is_full(b) ||
+			st_change_buffer_added(b) >> 15 & 1))
 			(void)st_change_buffer_merge(r->engine);
 		else
 			rig_sleep(r, 100);
@@ -390,8 +391,8 @@ load_job(struct kv *kv, void *arg)
 	for (uint32_t i = 0; i < BATCH_ENTRIES; i++) {
 		for (size_t k = 0; k < sizeof value / sizeof *value; k++)
 			value[k] = draw(&random);
-		st_entry_batch_step(&batch);
 		key = key_of(&room, 1, l->first + i * l->stride);
+		st_entry_batch_step(&batch, key);
 		if (l->removes)
 			kv_del(kv, KV_INDEX, key);
 		else

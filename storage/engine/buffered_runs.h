@@ -46,11 +46,14 @@ void st_runs_end(struct kv *kv);
 
 /* Whether the index of this entry has runs. */
 bool st_runs_exist(struct kv *kv, struct str entry);
+/* Whether a large batch has started a run since the last but one st_runs_age.
+ */
+bool st_runs_grow(const struct kv *kv);
 /* From here on, the job's writes to that index and its history go to new runs,
  * as long as their keys ascend. Until st_runs_finish, the job must not read
  * those files, or have cursors on them. Returns false if the index has too many
  * runs. */
-bool st_runs_start(struct kv *kv, struct str entry);
+bool st_runs_start(struct kv *kv, struct str entry, bool is_large);
 void st_runs_finish(struct kv *kv);
 
 /* ---- on the loop ---- */

@@ -35,9 +35,10 @@
 
 /* Runs need no cache, so an index's may be this many times the buffer's size.
  */
-#define RUNS_FACTOR      16u
-#define RUN_RECORD_BYTES 256u /* of the cache, while a job moves it */
-#define RUN_RECORDS_MAX  8192u
+#define RUNS_FACTOR        16u
+#define RUN_RECORD_BYTES   256u /* of the cache, while a job moves it */
+#define REMAINDER_FRACTION 64u
+#define RUN_RECORDS_MAX    8192u
 
 struct st_change_buffer {
 	struct st_presence presence;
@@ -215,21 +216,35 @@ st_change_buffer_note_retry(struct st_change_buffer *b, int jobs)
 
 /* ---- batches of entries ---- */
 
+/* Any other write has to search all runs of its index. So the remainders of a
+ * large write form runs too, but cannot keep them from ever being merged. */
+static bool
+follows_runs(const struct st_entry_batch *x, uint32_t n, uint32_t run_min)
+{
+	return (x->is_large ||
+		   (n > run_min / REMAINDER_FRACTION && st_runs_grow(x->kv))) &&
+	       st_runs_exist(x->kv, x->first) &&
+	       st_runs_start(x->kv, x->first, x->is_large);
+}
+
 /* A cursor that was opened while the buffer was invisible would miss them. */
 struct st_entry_batch
-st_entry_batch_begin(struct kv *kv, uint32_t n)
+st_entry_batch_begin(struct kv *kv, struct str first, uint32_t n)
 {
 	const struct st_buffer_job *j = &kv->buffered;
 	uint32_t least = j->buffer ? atomic_load(&j->buffer->batch_min) : 0;
+	uint32_t run_min =
+	    least && !j->walks ? atomic_load(&j->buffer->run_min) : 0;
+	struct st_entry_batch x = {
+	    .kv = kv, .first = first, .is_large = run_min && n >= run_min};
 
-	if (!least || n < least || (j->walks && !j->visible))
-		return (struct st_entry_batch){.kv = kv};
-	least = atomic_load(&j->buffer->run_min);
-	return (struct st_entry_batch){.kv = kv,
-	    .eligible = true,
-	    .measures = true,
-	    .is_large = least && n >= least && !j->walks,
-	    .read = kv->ops->bytes_read(kv)};
+	if (run_min && follows_runs(&x, n, run_min)) {
+		x.eligible = true;
+	} else if (least && n >= least && (!j->walks || j->visible)) {
+		x.eligible = x.measures = true;
+		x.read = kv->ops->bytes_read(kv);
+	}
+	return x;
 }
 
 static bool
@@ -244,18 +259,16 @@ misses_cache(struct st_entry_batch *x)
 	return x->excess > EXCESS_MAX;
 }
 
-/* Once an index has runs, any other write has to search them all. */
 void
-st_entry_batch_step(struct st_entry_batch *x, struct str entry)
+st_entry_batch_step(struct st_entry_batch *x)
 {
 	struct st_buffer_job *j = &x->kv->buffered;
 
 	if (!x->eligible || j->runs.appends || x->written++ % WATCH_ENTRIES ||
 	    kv_failed(x->kv))
 		return;
-	x->measures = x->measures && !misses_cache(x) &&
-		      !(x->is_large && st_runs_exist(x->kv, entry));
-	if (!x->measures && x->is_large && st_runs_start(x->kv, entry))
+	x->measures = x->measures && !misses_cache(x);
+	if (!x->measures && x->is_large && st_runs_start(x->kv, x->first, true))
 		return;
 	x->is_large &= x->measures;
 	j->diverts = !x->measures && size_of(j->buffer) + j->added <

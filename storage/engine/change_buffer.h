@@ -68,17 +68,19 @@ extern const struct kv_ops st_buffered_index_ops;
 /* Watches what a batch of writes to one index reads from the disk. */
 struct st_entry_batch {
 	struct kv *kv;
-	bool eligible; /* for the buffer */
-	bool measures; /* prefetching would hide its cache misses */
-	bool is_large; /* enough for a run */
+	struct str first; /* entry */
+	bool eligible;    /* for the buffer */
+	bool measures;    /* prefetching would hide its cache misses */
+	bool is_large;    /* enough for a run */
 	uint32_t written;
 	uint64_t read, excess; /* bytes */
 };
 
 /* The caller is about to write `n` entries in key order, and calls
  * st_entry_batch_step before each. */
-struct st_entry_batch st_entry_batch_begin(struct kv *kv, uint32_t n);
-void st_entry_batch_step(struct st_entry_batch *x, struct str entry);
+struct st_entry_batch st_entry_batch_begin(
+    struct kv *kv, struct str first, uint32_t n);
+void st_entry_batch_step(struct st_entry_batch *x);
 void st_entry_batch_end(struct st_entry_batch *x);
 
 /* A batch that is too small to measure calls this before each write. Its new

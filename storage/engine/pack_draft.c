@@ -145,7 +145,7 @@ store_stretch(struct st_packer *x, struct packed_file *pf, struct stretch *s)
 }
 
 /* A record that has changed is likely to change again, and then costs least if
- * it is loose. */
+ * it is loose. A removal splits nothing. */
 static void
 store_records(struct st_packer *x, struct packed_file *pf, bool splits)
 {
@@ -160,11 +160,11 @@ store_records(struct st_packer *x, struct packed_file *pf, bool splits)
 		bool loose = bytes > PACK_RECORD_BYTES ||
 			     (splits && d->records[i].changed);
 
+		if (d->records[i].removed)
+			continue;
 		if (loose || s.n == ST_PACK_RECORDS ||
 		    s.bytes + bytes > ST_PACK_BYTES)
 			store_stretch(x, pf, &s);
-		if (d->records[i].removed)
-			continue;
 		s.records[s.n++] = r;
 		s.bytes += bytes;
 		if (loose)

@@ -303,7 +303,7 @@ merge_job(struct kv *kv, void *arg)
 void
 st_runs_age(struct st_runs *r)
 {
-	r->idle_below = r->aged_at;
+	atomic_store(&r->idle_below, r->aged_at);
 	r->aged_at = atomic_load(&r->next_number);
 }
 
@@ -311,8 +311,9 @@ bool
 st_runs_merge(
     struct st_runs *r, struct engine *e, const struct st_run_limits *limits)
 {
-	struct merge m = {
-	    .limits = limits, .idle_below = r->idle_below, .from = r->next_set};
+	struct merge m = {.limits = limits,
+	    .idle_below = atomic_load(&r->idle_below),
+	    .from = r->next_set};
 	enum engine_result result;
 
 	if (!st_runs_are_used(r))

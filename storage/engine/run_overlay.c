@@ -39,7 +39,6 @@ st_runs_new(struct arena *a)
 	struct st_runs *r = NEW(a, struct st_runs);
 
 	st_presence_init(&r->presence);
-	r->arena = a;
 	return r;
 }
 
@@ -155,6 +154,15 @@ st_runs_exist(struct kv *kv, struct str entry)
 
 /* ---- appending ---- */
 
+bool
+st_runs_grow(const struct kv *kv)
+{
+	const struct st_runs *r = kv->buffered.runs.runs;
+
+	return below(kv) &&
+	       atomic_load(&r->last_large) >= atomic_load(&r->idle_below);
+}
+
 static bool
 has_room(const struct st_run_set *s)
 {
@@ -162,7 +170,7 @@ has_room(const struct st_run_set *s)
 }
 
 bool
-st_runs_start(struct kv *kv, struct str entry)
+st_runs_start(struct kv *kv, struct str entry, bool is_large)
 {
 	struct st_runs_job *j = &kv->buffered.runs;
 
@@ -170,6 +178,9 @@ st_runs_start(struct kv *kv, struct str entry)
 	if (!j->joined)
 		st_presence_join(&j->runs->presence);
 	j->joined = true;
+	if (is_large)
+		atomic_store(
+		    &j->runs->last_large, atomic_load(&j->runs->next_number));
 	insert_layer(kv);
 	j->appends = has_room(set_of(kv, KV_INDEX, id_of(entry)));
 	if (j->appends)

@@ -25,13 +25,14 @@
 
 struct st_runs {
 	struct st_presence presence;
+	/* The numbers of runs also serve as a clock. */
 	_Atomic uint64_t next_number;
+	_Atomic uint64_t last_large; /* at the start of a large batch */
+	_Atomic uint64_t idle_below; /* at the last but one st_runs_age */
 
 	/* The loop owns the rest. */
-	struct arena *arena;
-	uint64_t aged_at;    /* next_number at the last st_runs_age */
-	uint64_t idle_below; /* and at the one before */
-	uint64_t next_set;   /* the file and id with which a merge begins */
+	uint64_t aged_at;  /* the clock at the last st_runs_age */
+	uint64_t next_set; /* the file and id with which a merge begins */
 };
 
 struct st_buffered_run {

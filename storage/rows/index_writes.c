@@ -119,17 +119,20 @@ declare_run(const struct st_index_writes *w, struct kv *kv, uint32_t first)
 void
 st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 {
-	struct st_entry_batch batch = st_entry_batch_begin(kv, w->n);
+	struct st_entry_batch batch;
 	uint32_t next_run = w->n < RUN_MIN ? w->n : 0;
 	struct buf scratch;
 
+	if (!w->n)
+		return;
 	buf_init(&scratch, w->arena);
 	st_index_writes_sort(w);
+	batch = st_entry_batch_begin(kv, w->list->key, w->n);
 	for (uint32_t i = 0, ahead = 0; i < w->n && !kv_failed(kv); i++) {
 		const struct st_index_write *x = &w->list[i];
 
 		if (batch.eligible)
-			st_entry_batch_step(&batch, x->key);
+			st_entry_batch_step(&batch);
 		else
 			st_change_buffer_route(kv, x->key, !is_put(x));
 		if (i == next_run) {

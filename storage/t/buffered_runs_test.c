@@ -68,9 +68,9 @@ merge_all(struct rig *r)
 
 /* A batch that has already missed the cache. */
 static struct st_entry_batch
-cold_batch(struct kv *kv, uint32_t n)
+cold_batch(struct kv *kv, struct str first, uint32_t n)
 {
-	struct st_entry_batch batch = st_entry_batch_begin(kv, n);
+	struct st_entry_batch batch = st_entry_batch_begin(kv, first, n);
 
 	batch.measures = false;
 	return batch;
@@ -213,7 +213,7 @@ delete_range(struct kv *kv, struct writer *w, uint32_t f, uint32_t n)
 }
 
 /* Keys may repeat, and those of the history may be out of order. A batch that
- * declares one entry goes to the buffer itself. */
+ * declares one entry goes to the buffer itself, unless it follows runs. */
 static void
 write_batch(struct kv *kv, struct writer *w)
 {
@@ -224,12 +224,13 @@ write_batch(struct kv *kv, struct writer *w)
 	struct key room;
 
 	close_cursor(w);
-	batch = cold_batch(kv, is_small ? 1 : RUN_MIN);
+	batch =
+	    cold_batch(kv, nth_key(w, &room, first), is_small ? 1 : RUN_MIN);
 	for (uint32_t n = draw(&w->now.random) % gap; n < ID_KEYS;
 	     n += draw(&w->now.random) % gap) {
 		uint32_t kind = draw(&w->now.random) % 256;
 
-		st_entry_batch_step(&batch, nth_key(w, &room, first + n));
+		st_entry_batch_step(&batch);
 		change_key(kv, w, 0, first + n);
 		if (kind % 2 == 0)
 			change_key(kv, w, 1, first + (kind ? n : n / 2));
@@ -399,10 +400,10 @@ jobs_see_one_file(void)
 static void
 put_golden(struct kv *kv, void *arg)
 {
-	struct st_entry_batch batch = cold_batch(kv, RUN_MIN);
+	struct st_entry_batch batch = cold_batch(kv, STR(KEY_A), RUN_MIN);
 
 	(void)arg;
-	st_entry_batch_step(&batch, STR(KEY_A));
+	st_entry_batch_step(&batch);
 	kv_put(kv, KV_INDEX, STR(KEY_A), STR("v"));
 	kv_del(kv, KV_INDEX, STR(KEY_B));
 	st_entry_batch_end(&batch);
@@ -533,7 +534,8 @@ damage_fails_readers_but_not_the_merge(void)
 static void
 load_job(struct kv *kv, void *arg)
 {
-	struct st_entry_batch batch = st_entry_batch_begin(kv, BATCH_ENTRIES);
+	struct st_entry_batch batch =
+	    st_entry_batch_begin(kv, STR("\0\0\0\1"), BATCH_ENTRIES);
 	uint64_t random = *(uint32_t *)arg;
 	uint32_t value[16];
 	struct key room;
@@ -544,7 +546,7 @@ load_job(struct kv *kv, void *arg)
 
 		for (size_t k = 0; k < sizeof value / sizeof *value; k++)
 			value[k] = draw(&random);
-		st_entry_batch_step(&batch, key);
+		st_entry_batch_step(&batch);
 		kv_put(kv, KV_INDEX, key, str_of(value, sizeof value));
 	}
 	st_entry_batch_end(&batch);

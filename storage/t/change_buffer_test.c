@@ -50,10 +50,10 @@ merge_all(struct rig *r)
 static void
 put_cold(struct kv *kv, struct str key, struct str value)
 {
-	struct st_entry_batch batch = st_entry_batch_begin(kv, 1);
+	struct st_entry_batch batch = st_entry_batch_begin(kv, key, 1);
 
 	batch.measures = false;
-	st_entry_batch_step(&batch, key);
+	st_entry_batch_step(&batch);
 	if (value.len)
 		kv_put(kv, KV_INDEX, key, value);
 	else
@@ -381,7 +381,8 @@ struct load {
 static void
 load_job(struct kv *kv, void *arg)
 {
-	struct st_entry_batch batch = st_entry_batch_begin(kv, BATCH_ENTRIES);
+	struct st_entry_batch batch =
+	    st_entry_batch_begin(kv, STR("\0\0\0\1"), BATCH_ENTRIES);
 	const struct load *l = arg;
 	uint64_t random = l->first;
 	uint32_t value[16];
@@ -392,7 +393,7 @@ load_job(struct kv *kv, void *arg)
 		for (size_t k = 0; k < sizeof value / sizeof *value; k++)
 			value[k] = draw(&random);
 		key = key_of(&room, 1, l->first + i * l->stride);
-		st_entry_batch_step(&batch, key);
+		st_entry_batch_step(&batch);
 		if (l->removes)
 			kv_del(kv, KV_INDEX, key);
 		else

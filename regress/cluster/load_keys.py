@@ -105,6 +105,11 @@ def programs_of_level_11_keep_the_online_rewrite() -> None:
         create(c, "t")
         load(cur, "t", range(ROWS))
         check(not keeps_rows(c, "t"), "the rows have load keys")
+        create(c, "s")
+        load(c.connect().cursor(), "s", range(ROWS))
+        before = storage(c, "s")
+        cur.execute("alter table s add primary key (id)")
+        check(storage(c, "s") != before, "the key was added in place")
 
 
 @claim

@@ -20,6 +20,7 @@
 #include "gateway/schema/renumber.h"
 #include "gateway/task/index_texts.h"
 #include "gateway/txn/temp.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/constraint/exclusion.h"
 #include "sql/constraint/foreign.h"
 #include "sql/constraint/foreign_route.h"
@@ -577,7 +578,10 @@ add_key_in_place(struct running *x)
 	struct gw_stmt *s = x->stmt;
 	uint32_t mark, savepoint;
 
-	if (!gw_load_key_is_wanted(s, x->r))
+	/* Earlier programs expect writers to continue, whichever session has
+	 * loaded the table. */
+	if ((x->online && sql_session_is_for_11(x->r->arena, &x->env)) ||
+	    !gw_load_key_is_wanted(s, x->r))
 		return NULL;
 	mark = gw_pending_mark(s->pending);
 	savepoint = s->locks ? gw_rowlocks_savepoint(s->locks) : 0;

@@ -119,15 +119,22 @@ nr_try_propose(struct node_rig *nr, struct cl_ddl *d)
 	struct cl_propose p = {.placement = 0};
 	struct cl_proposed out;
 	struct err *e = cl_ddl_propose(d, &p);
+	bool in_doubt = false;
 
 	MUST(e == NULL);
-	/* A refused send was not proposed, so it is repeated as a gateway
-	 * would. */
+	/* A stalled process can cost the node its leadership for a while. A
+	 * send is then repeated as a gateway would: under the same id, once one
+	 * may have been proposed. */
 	for (int waited_ms = 0; waited_ms < RIG_WAIT_MS; waited_ms++) {
-		st_propose_own(nr->node, nr->r.arena, &p);
+		if (in_doubt)
+			p.send++;
+		else
+			st_propose_own(nr->node, nr->r.arena, &p);
 		e = st_propose(nr->node, nr->r.arena, &p, 0, &out);
-		if (e || out.outcome != CL_REFUSED)
+		if (e ||
+		    (out.outcome != CL_REFUSED && out.outcome != CL_UNKNOWN))
 			break;
+		in_doubt |= out.outcome == CL_UNKNOWN;
 		rig_sleep(&nr->r, 1000);
 	}
 	if (e)

@@ -522,6 +522,16 @@ await_room(struct wt_kv *kv)
 	(void)c->reset(c);
 }
 
+/* Durable jobs only append to the logs, or write a few records. A slow reader's
+ * snapshot pins all later changes, so it would wait for room that only its own
+ * end can make. */
+static bool
+is_large(const struct engine_job *job)
+{
+	return job->kind == ENGINE_WRITE ? !job->light && !job->durable
+					 : job->slow;
+}
+
 void
 st_wt_run(struct wt_kv *kv, struct engine_job *job)
 {
@@ -531,8 +541,7 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 	uint64_t paused = 0;
 	unsigned pause = 1000, tries;
 	struct engine_job remedy;
-	/* Durable jobs only append to the logs, or write a few records. */
-	bool large = job->kind == ENGINE_WRITE && !job->light && !job->durable;
+	bool large = is_large(job);
 
 	metric_inc(M_ENGINE_JOBS);
 	if (large) {

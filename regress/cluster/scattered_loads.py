@@ -174,24 +174,26 @@ def a_rewrite_sorts_scattered_keys_and_catches_up() -> None:
 @claim
 def a_large_load_and_delete_pass_over_their_index_a_few_times() -> None:
     """The index has about the size of the cache, and each step spans all of it."""
-    by_index = "set enable_seqscan = off; select count(*) from t where label > ''"
+    by_index = "set enable_seqscan = off; select n from t where label < '04' order by n"
     with Tiny() as c:
         c.query("create table t (n int primary key, label text)" + UNANALYZED)
         c.query("create index labels on t (label)")
         with c.reading_at_most(2 * ROWS, 3000):
             c.query("insert into t select g, encode(sha512(int4send(g)), 'hex')"
                     f" from generate_series(1, {2 * ROWS}) g")
-        c.cur.execute("begin isolation level repeatable read; select from t limit 1")
+        c.cur.execute("begin isolation level repeatable read; " + by_index)
+        before = c.cur.fetchall()
+        check(len(before) > ROWS // 40, "the index lacks entries")
         with c.reading_at_most(ROWS, 6000):
             c.query("delete from t where n % 2 = 0")
             c.query("select from t order by n desc limit 100 for update")
         c.cur.execute(by_index)
-        equal(c.cur.fetchall(), [(2 * ROWS,)])
+        equal(c.cur.fetchall(), before)
         c.cur.execute("commit")
         c.nodes[0].kill()
         c.nodes[0].start()
         c.wait_works()
-        equal(c.query(by_index), [(ROWS,)])
+        equal(c.query(by_index), [(n,) for n, in before if n % 2])
         c.query("select bt_index_check('labels', true)")
 
 

@@ -408,18 +408,82 @@ has_reached_next_set(const struct st_run_cursor *c)
 			  : id_of(c->stored_key) <= c->next_id;
 }
 
+/* ---- gaps ----
+ * The records that a merge has written since the job's snapshot are invisible,
+ * and each search of the engine would step over all of them. So a job remembers
+ * its last searches that have ended in or beyond an id with runs. */
+
+static bool
+is_current(const struct st_run_cursor *c, const struct st_run_gap *g)
+{
+	return g->near.arena && g->forward == c->forward &&
+	       g->writes == c->writes;
+}
+
+static bool
+gap_has(const struct st_run_gap *g, struct str key)
+{
+	struct str near = buf_view(&g->near), found = buf_view(&g->found);
+
+	if (!g->forward)
+		return str_cmp(found, key) < 0 && str_cmp(key, near) <= 0;
+	return str_cmp(near, key) <= 0 &&
+	       (!found.len || str_cmp(key, found) <= 0);
+}
+
+static void
+note_gap(struct st_run_cursor *c, struct st_runs_file *x)
+{
+	struct str found = c->has_stored ? c->stored_key : STR_NONE;
+	struct st_run_gap *g = x->gaps;
+
+	while (g < x->gaps + ST_RUN_GAPS &&
+	       !(is_current(c, g) && str_eq(buf_view(&g->found), found)))
+		g++;
+	if (g == x->gaps + ST_RUN_GAPS)
+		g = &x->gaps[x->next_gap++ % ST_RUN_GAPS];
+	if (!g->near.arena) {
+		buf_init(&g->near, kv_scratch(c->kv));
+		buf_init(&g->found, kv_scratch(c->kv));
+	}
+	buf_set(&g->near, buf_view(&c->from));
+	buf_set(&g->found, found);
+	g->forward = c->forward;
+	g->writes = c->writes;
+}
+
+static void
+seek_stored(struct st_run_cursor *c)
+{
+	struct st_runs_file *x = &st_runs_view(c->kv)->files[c->file];
+	const struct kv_ops *ops = c->stored->ops;
+
+	for (const struct st_run_gap *g = x->gaps; g < x->gaps + ST_RUN_GAPS;
+	     g++) {
+		if (!is_current(c, g) || !gap_has(g, buf_view(&c->from)))
+			continue;
+		c->has_stored =
+		    g->found.len && ops->seek(c->stored, buf_view(&g->found),
+					&c->stored_key, &c->stored_value);
+		return;
+	}
+	c->has_stored = (c->forward ? ops->seek : ops->seek_before)(
+	    c->stored, buf_view(&c->from), &c->stored_key, &c->stored_value);
+	if (has_reached_next_set(c))
+		note_gap(c, x);
+}
+
+/* ---- moving ---- */
+
 static void
 seek_all(struct st_run_cursor *c, struct str key, bool forward)
 {
-	const struct kv_ops *ops = c->stored->ops;
-
 	buf_set(&c->from, key);
 	c->forward = forward;
 	c->writes = st_runs_view(c->kv)->writes;
 	c->n = 0;
-	c->has_stored = (forward ? ops->seek : ops->seek_before)(
-	    c->stored, buf_view(&c->from), &c->stored_key, &c->stored_value);
 	find_next_set(c, id_of(buf_view(&c->from)));
+	seek_stored(c);
 }
 
 static struct st_run_reader *

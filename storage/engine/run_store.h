@@ -80,6 +80,15 @@ struct st_run_writer {
 	char bytes[ST_PACK_BYTES];
 };
 
+/* A search of the file from `near` has found nothing before `found`. */
+#define ST_RUN_GAPS 4u
+struct st_run_gap {
+	struct buf near;  /* without an arena: unused */
+	struct buf found; /* empty: the end of the file */
+	bool forward;
+	uint64_t writes; /* of the job, then */
+};
+
 /* What an attempt keeps in its scratch arena. */
 struct st_runs_view {
 	struct buf key, value;
@@ -91,6 +100,8 @@ struct st_runs_view {
 		uint64_t clear_from, clear_to;
 		bool has_end; /* clear_to has runs, or is above all ids */
 		struct buf found, previous;
+		struct st_run_gap gaps[ST_RUN_GAPS];
+		uint32_t next_gap;
 		struct st_run_writer *writer; /* or NULL */
 		bool is_unsorted; /* the rest of the batch forms no run */
 	} files[KV_FILES];

@@ -7,15 +7,17 @@
  *   'i' 3                          -> nothing: a guard
  *   'i' 3 | file 1 | id 4 | slot 1 -> a run's record (run_store.h)
  *   'i' 4                          -> nothing: a guard
- *   'i' 5 | number 8 | key         -> a *block* of that run, which ends with
- * the key. It has the format of a pack (pack.h); an empty value is a removal.
+ *   'i' 5 | number 8 | last key    -> a *block* of that run
  *   'i' 6                          -> nothing: a guard
+ *
+ * A block has the format of a pack (pack.h), in which an empty value is a
+ * removal.
  *
  * This layer lies above that of the packs, and shows each job the union of a
  * file and its runs:
  *
  *  1. A record in a run hides those of older runs, and the stored one.
- *  2. Any other write also removes its key from all runs.
+ *  2. A write to the file itself also removes its key from all runs.
  *  3. A merge changes each block from which it takes a record. So it conflicts
  *     with a concurrent write of that key, and the record cannot come back. */
 #ifndef STORAGE_ENGINE_BUFFERED_RUNS_H
@@ -46,13 +48,13 @@ void st_runs_end(struct kv *kv);
 
 /* Whether the index of this entry has runs. */
 bool st_runs_exist(struct kv *kv, struct str entry);
-/* Whether a large batch has started a run since the last but one st_runs_age.
- */
+/* Whether any index has got a run from a large batch within the last two
+ * periods of st_runs_age. */
 bool st_runs_grow(const struct kv *kv);
-/* From here on, the job's writes to that index and its history go to new runs,
- * as long as their keys ascend. Until st_runs_finish, the job must not read
- * those files, or have cursors on them. Returns false if the index has too many
- * runs. */
+/* From here on, the job's writes to both files go to new runs, as long as their
+ * keys ascend under one id and they fit into blocks. Until st_runs_finish, the
+ * job must not read those files, or have cursors on them. Returns false if the
+ * entry's index has too many runs. */
 bool st_runs_start(struct kv *kv, struct str entry, bool is_large);
 void st_runs_finish(struct kv *kv);
 
@@ -73,8 +75,8 @@ struct st_run_limits {
 /* Runs that exist now, and get no successor until the next call, then go to
  * their files. */
 void st_runs_age(struct st_runs *r);
-/* In one fiber at a time: runs the next job of a merge. Returns false if there
- * was nothing to do. */
+/* In one fiber at a time: runs the next job of a merge. Returns false if the
+ * caller should pause: there is nothing to do, or a job has met a conflict. */
 bool st_runs_merge(
     struct st_runs *r, struct engine *e, const struct st_run_limits *limits);
 

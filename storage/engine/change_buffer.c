@@ -216,8 +216,9 @@ st_change_buffer_note_retry(struct st_change_buffer *b, int jobs)
 
 /* ---- batches of entries ---- */
 
-/* Any other write has to search all runs of its index. So the remainders of a
- * large write form runs too, but cannot keep them from ever being merged. */
+/* A write to the file has to search all runs of its index. So the small last
+ * parts of a large write form runs too, as long as large batches keep coming.
+ */
 static bool
 follows_runs(const struct st_entry_batch *x, uint32_t n, uint32_t run_min)
 {
@@ -227,7 +228,8 @@ follows_runs(const struct st_entry_batch *x, uint32_t n, uint32_t run_min)
 	       st_runs_start(x->kv, x->first, x->is_large);
 }
 
-/* A cursor that was opened while the buffer was invisible would miss them. */
+/* An open cursor would miss the entries of a new run, and those in the buffer
+ * if that was invisible when it was opened. */
 struct st_entry_batch
 st_entry_batch_begin(struct kv *kv, struct str first, uint32_t n)
 {

@@ -526,7 +526,7 @@ await_room(struct wt_kv *kv)
  * snapshot pins all later changes, so it would wait for room that only its own
  * end can make. */
 static bool
-is_large(const struct engine_job *job)
+may_exceed_cache(const struct engine_job *job)
 {
 	return job->kind == ENGINE_WRITE ? !job->light && !job->durable
 					 : job->slow;
@@ -541,7 +541,7 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 	uint64_t paused = 0;
 	unsigned pause = 1000, tries;
 	struct engine_job remedy;
-	bool large = is_large(job);
+	bool large = may_exceed_cache(job);
 
 	metric_inc(M_ENGINE_JOBS);
 	if (large) {

@@ -4,6 +4,9 @@
  * The sources are neighbours in age, and their target takes the place of the
  * oldest. A merge into the file takes all runs. So no record passes a newer one
  * with its key. */
+#include <inttypes.h>
+
+#include "base/log.h"
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/probe.h"
@@ -14,14 +17,20 @@
 /* So many runs of about one size become one. */
 #define FAN_IN        8u
 #define WATCH_RECORDS 16u
+/* A job gives up after a conflict. Each one halves the next jobs, and from the
+ * third on they make no packs, so that a merge cannot starve. */
+#define SETBACKS_MAX    9u
+#define SETBACKS_PACKED 2u
 
 struct merge {
 	const struct st_run_limits *limits;
 	uint64_t idle_below;
 	uint64_t from; /* file << 32 | id */
+	uint32_t setbacks;
 	/* The job's results. */
+	uint32_t attempts;
 	uint64_t next;
-	bool found_runs, worked;
+	bool found_runs, worked, met_damage;
 	uint32_t entries; /* that have reached their index */
 };
 
@@ -54,7 +63,7 @@ first_free(struct st_run_set *s)
 }
 
 /* Returns the position from which the newest runs should become one, or s->n.
- * None of them is a quarter of the result, so a record is rarely copied. */
+ * None has over a quarter of the result, so a record is rarely copied. */
 static uint32_t
 first_of_tier(const struct st_run_set *s, uint32_t lowest)
 {
@@ -109,7 +118,7 @@ begin_tier(struct kv *kv, struct st_run_set *s, uint32_t first,
 }
 
 /* The newest merge is the shortest. It goes first, so that the runs stay few.
- * A target whose record was damaged is replaced by leaving the sources free. */
+ * If the target's record was damaged, its sources are released. */
 static uint64_t
 resume(struct kv *kv, struct st_run_set *s, struct st_run_writer *w)
 {
@@ -160,6 +169,7 @@ write_to_file(struct kv *kv, enum kv_file f, struct str key, struct str value)
 		ops->put(kv, f, key, value);
 	else if (!mutate("run_removal_not_merged"))
 		ops->del(kv, f, key);
+	kv->freed |= !value.len;
 }
 
 /* A job keeps each page that it changes in the cache until it commits. */
@@ -168,7 +178,7 @@ must_stop(struct kv *kv, const struct merge *m, uint32_t records, uint64_t read)
 {
 	if (!records || records % WATCH_RECORDS)
 		return kv_failed(kv);
-	return records >= m->limits->job_records ||
+	return records >= m->limits->job_records >> m->setbacks ||
 	       atomic_load(m->limits->pauses) ||
 	       kv->ops->bytes_read(kv) - read > m->limits->job_read;
 }
@@ -183,7 +193,7 @@ move_records(struct kv *kv, struct merge *m, const struct st_run_set *s,
 	struct buf key;
 
 	buf_init(&key, kv_scratch(kv));
-	if (!w->set && s->file == KV_INDEX)
+	if (!w->set && s->file == KV_INDEX && m->setbacks <= SETBACKS_PACKED)
 		st_packer_keep_packs(kv, KV_INDEX);
 	for (; (r = st_run_nearest(sources, n, true)) &&
 	       !must_stop(kv, m, records, read);
@@ -289,6 +299,7 @@ merge_job(struct kv *kv, void *arg)
 {
 	struct merge *m = arg;
 
+	m->attempts++;
 	m->worked = false;
 	m->entries = 0;
 	m->found_runs = atomic_load(m->limits->pauses);
@@ -296,6 +307,7 @@ merge_job(struct kv *kv, void *arg)
 		merge_some_set(kv, m, m->from, UINT64_MAX);
 		merge_some_set(kv, m, 0, m->from);
 	}
+	m->met_damage = kv->corrupt;
 	if (!m->worked && !kv_failed(kv))
 		kv_abort(kv);
 }
@@ -313,7 +325,8 @@ st_runs_merge(
 {
 	struct merge m = {.limits = limits,
 	    .idle_below = atomic_load(&r->idle_below),
-	    .from = r->next_set};
+	    .from = r->next_set,
+	    .setbacks = r->setbacks};
 	enum engine_result result;
 
 	if (!st_runs_are_used(r))
@@ -322,9 +335,18 @@ st_runs_merge(
 	result = engine_run_slow(e, MERGE_LANE, ENGINE_WRITE, merge_job, &m);
 	if (result == ENGINE_ABORT && !m.found_runs)
 		st_presence_end_pass(&r->presence);
+	if (m.next)
+		r->next_set = m.next;
+	if (m.attempts > 1)
+		r->setbacks += r->setbacks < SETBACKS_MAX;
+	else if (result == ENGINE_OK)
+		r->setbacks -= r->setbacks > 0;
 	if (result != ENGINE_OK)
 		return false;
-	r->next_set = m.next;
+	if (m.met_damage)
+		LOG(NULL, LOG_ERROR, "engine", "run_damaged",
+		    "id=%" PRIu32 " hint=\"run REPAIR CLUSTER\"",
+		    (uint32_t)(m.next - 1));
 	metric_add(M_ENGINE_ENTRIES_MERGED, m.entries);
 	return true;
 }

@@ -178,13 +178,13 @@ st_runs_start(struct kv *kv, struct str entry, bool is_large)
 	if (!j->joined)
 		st_presence_join(&j->runs->presence);
 	j->joined = true;
-	if (is_large)
-		atomic_store(
-		    &j->runs->last_large, atomic_load(&j->runs->next_number));
 	insert_layer(kv);
 	j->appends = has_room(set_of(kv, KV_INDEX, id_of(entry)));
 	if (j->appends)
 		st_run_guards(kv);
+	if (j->appends && is_large)
+		atomic_store(
+		    &j->runs->last_large, atomic_load(&j->runs->next_number));
 	CODE_PROBE("run_appended", j->appends);
 	return j->appends;
 }
@@ -531,7 +531,8 @@ choose(struct st_run_cursor *c, struct str *k, struct str *v)
 	}
 }
 
-/* Most sides are ahead of the cursor, and would miss the job's own writes. */
+/* The readers and the stored cursor are ahead, and would miss the job's own
+ * writes. */
 static bool
 move(struct st_run_cursor *c, bool forward, struct str *k, struct str *v)
 {

@@ -32,6 +32,7 @@ struct st_runs {
 
 	/* The loop owns the rest. */
 	uint64_t aged_at;  /* the clock at the last st_runs_age */
+	uint32_t setbacks; /* recent conflicts of merges */
 	uint64_t next_set; /* the file and id with which a merge begins */
 };
 

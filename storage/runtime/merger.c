@@ -43,7 +43,6 @@ merger(void *arg)
 
 	while (n->state == ST_NODE_SERVING && st_change_buffer_is_used(b)) {
 		uint64_t now = world_mono_us(n->world);
-		bool has_room = engine_room(n->engine) < ENGINE_ROOM_TIGHT;
 		bool goes_on;
 
 		if (added != st_change_buffer_added(b)) {
@@ -54,10 +53,11 @@ merger(void *arg)
 			st_change_buffer_age_runs(b);
 			age_us = now + IDLE_US;
 		}
-		goes_on = has_room &&
+		goes_on = engine_room(n->engine) < ENGINE_ROOM_TIGHT &&
 			  (now >= idle_us || st_change_buffer_is_full(b)) &&
 			  st_change_buffer_merge(n->engine);
-		goes_on |= has_room && st_change_buffer_merge_runs(n->engine);
+		/* The removals in runs may be what can free the disk. */
+		goes_on |= st_change_buffer_merge_runs(n->engine);
 		if (!goes_on)
 			st_rest_until(n, world_mono_us(n->world) + POLL_US);
 	}

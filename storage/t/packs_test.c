@@ -593,7 +593,39 @@ only_overlapping_jobs_retry(void)
 	in_rig(RIG_WT, run_races);
 }
 
-CU_MAIN("packs", {"jobs_see_single_records", jobs_see_single_records},
+/* ---- a rollback ---- */
+
+static void
+purge_and_abort(struct kv *kv, void *arg)
+{
+	const struct range *r = arg;
+
+	purge(kv, arg);
+	CHECK(has_version(kv, KV_ROWS, r->first, 0));
+	kv_abort(kv);
+}
+
+static void
+roll_back_a_purge(struct rig *r)
+{
+	struct range packed = {8, 16, 1, false};
+
+	st_packs_configure(r->engine->packs, 8);
+	engine_run(r->engine, 1, ENGINE_WRITE, put_run, &packed);
+	engine_run(r->engine, 1, ENGINE_WRITE, purge_and_abort, &packed);
+	engine_run(r->engine, 1, ENGINE_READ, find_run, &packed);
+	CHECK(packed.found);
+}
+
+static void
+a_rollback_brings_a_pack_back(void)
+{
+	in_rig(RIG_MEM, roll_back_a_purge);
+}
+
+CU_MAIN("packs",
+    {"a_rollback_brings_a_pack_back", a_rollback_brings_a_pack_back},
+    {"jobs_see_single_records", jobs_see_single_records},
     {"packs_are_stored_only_once_allowed", packs_are_stored_only_once_allowed},
     {"damage_is_noticed", damage_is_noticed},
     {"only_overlapping_jobs_retry", only_overlapping_jobs_retry})

@@ -63,7 +63,7 @@ st_run_decode(struct str value, struct st_buffered_run *r)
 {
 	struct cur c = cur_of(value);
 
-	if (cur_u8(&c) != ST_RUN_FORMAT)
+	if (cur_u8(&c) != ST_RUN_RECORD_FORMAT)
 		return false;
 	r->number = cur_varint(&c);
 	r->oldest = cur_varint(&c);
@@ -84,7 +84,7 @@ st_run_store(
 	struct buf *b = &st_runs_view(kv)->value;
 
 	b->len = 0;
-	buf_u8(b, ST_RUN_FORMAT);
+	buf_u8(b, ST_RUN_RECORD_FORMAT);
 	buf_varint(b, r->number);
 	buf_varint(b, r->oldest);
 	buf_varint(b, r->newest);

@@ -12,10 +12,10 @@
 #include "storage/engine/pack.h"
 #include "storage/engine/presence.h"
 
-#define ST_RUN_RECORDS  STR("i\3")
-#define ST_RUN_BLOCKS   STR("i\5")
-#define ST_RUN_FORMAT   1
-#define ST_RUN_ID_BYTES 4u
+#define ST_RUN_RECORDS       STR("i\3")
+#define ST_RUN_BLOCKS        STR("i\5")
+#define ST_RUN_RECORD_FORMAT 1
+#define ST_RUN_ID_BYTES      4u
 
 /* Slots are reused, so that a reader passes few deleted records. Batches leave
  * some to the merges. */

@@ -245,6 +245,7 @@ def a_catcher_with_real_servers_gets_all_programs_and_a_normal_priority():
         ("ddl", tests.SIMULATOR, True), ("sql:joins", "all", False),
         ("unit:base/t/map_test", "base/t/map_test", True),
         ("unit:storage/t/engine_test", "storage/t/engine_test", False),
+        ("unit:storage/t/transfer_test", "storage/t/transfer_test", False),
     ):
         batch = Batch("sim --mutants " + catcher, [])
         equal(batch.build(), ("mutations", [target]))

@@ -38,12 +38,20 @@ Costs = dict[tuple[str, str], Cost]  # by depth and command
 UNKNOWN_COST = Cost(30, 10, True)
 
 
+def includes_cluster_rig(text: str) -> bool:
+    """Directly, or through other headers of tests."""
+    return any(name.endswith("/cluster_rig.h") or
+               includes_cluster_rig((TOP / name).read_text())
+               for name in re.findall(r'#include "([\w/]+/t/\w+\.h)"', text))
+
+
 @functools.cache
 def uses_real_time(unit_program: str) -> bool:
     """The rigs of storage/t use the real clock together with WiredTiger."""
     source = TOP / f"{unit_program}.c"
-    return source.exists() and bool(re.search(
-        r"\b(world_real_new|rig_start|RIG_WT\w*|cluster_rig)\b", source.read_text()))
+    text = source.read_text() if source.exists() else ""
+    return includes_cluster_rig(text) or bool(
+        re.search(r"\b(world_real_new|rig_start|RIG_WT\w*)\b", text))
 
 
 @dataclasses.dataclass

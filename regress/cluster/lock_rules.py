@@ -2,16 +2,16 @@
 """Runs every cell of gateway/lock/rules.def and cluster/row_locks.def with two sessions
 on two gateways, and on PostgreSQL; pairs of schema changes; and the manual's examples
 of locks. --table prints the manual's tables."""
-import concurrent.futures
 import re
 import sys
 from pathlib import Path
 
 import psycopg2
 from lib import Cluster, main
-from claims import check, claim, equal, wait_for
+from claims import check, claim, equal
 from manual_lib import blocks, page_text
 from replication_lib import Postgres
+from sessions_lib import answer, run_sessions, start
 
 TOP = Path(__file__).resolve().parents[2]
 SCHEMA = """
@@ -130,7 +130,6 @@ PASSING = (
     ("truncate u, twig", "alter domain small drop constraint small_check"),
 )
 WORDS = {"WAIT": "waits", "PASS": "passes", "LESS": "passes *", "NEWER": "waits †"}
-pool = concurrent.futures.ThreadPoolExecutor(2)
 
 
 def read_rules(path, columns):
@@ -161,24 +160,6 @@ def tables():
             table((heading for heading, _ in USERS), RULES))
 
 
-def answer(cursor, sql):
-    """The rows or the error, as the manual shows them."""
-    try:
-        cursor.execute(sql)
-    except psycopg2.Error as error:
-        return "ERROR " + error.pgcode
-    return ", ".join(str(row[0]) for row in cursor) if cursor.description else ""
-
-
-def start(cursor, sql, other):
-    """Returns the future answer once it is there, or the other session blocks it."""
-    pid = cursor.connection.get_backend_pid()
-    blocks_it = f"select pg_backend_pid() = any (pg_blocking_pids({pid}))"
-    done = pool.submit(answer, cursor, sql)
-    wait_for(lambda: done.done() or answer(other, blocks_it) == "True", 30, sql)
-    return done
-
-
 def waits(owner, user, use, change):
     """Returns whether the change waits for the use. Neither may fail."""
     owner.execute(SCHEMA)
@@ -190,19 +171,10 @@ def waits(owner, user, use, change):
 
 
 def run_examples(a, b):
-    sessions, waiting = {"A": a.cursor(), "B": b.cursor()}, None
-    text = "".join(text for language, text in blocks("locks") if language == "sessions")
-    steps = re.findall(r"^([AB]): (.*)\n(?:-- (.*)\n)?", text, re.M)
-    check(len(steps) > 5, "the examples are gone")
-    for name, sql, shown in steps:
-        if shown == "waits":
-            waiting = start(sessions[name], sql, sessions["B" if name == "A" else "A"])
-            check(not waiting.done(), sql, "did not wait")
-        elif re.match("[AB]:", shown):
-            equal((answer(sessions[name], sql), waiting.result(30)),
-                  ("", shown[2:].strip()), sql)
-        else:
-            equal(answer(sessions[name], sql), shown, sql)
+    examples = [text for language, text in blocks("locks") if language == "sessions"]
+    check(examples, "the examples are gone")
+    for text in examples:
+        run_sessions(text, a.cursor(), b.cursor())
 
 
 def run_cells(owner, user, waiting):

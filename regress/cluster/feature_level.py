@@ -465,7 +465,7 @@ def needs_level_9(cluster, sql):
 
 @claim
 def the_features_of_level_9_are_listed_and_refused_until_the_level_is_raised():
-    listed = page_text("upgrades").split("\n| 9 |")[1].split("\n")[0]
+    listed = page_text("older-levels").split("\n| 9 |")[1].split("\n")[0]
     with (MockS3() as s3, tempfile.TemporaryDirectory() as folder,
           Source(1, groups=1, feature_level="8", zone="a", archive=s3.url("archive"),
                  **s3.settings()) as cluster):

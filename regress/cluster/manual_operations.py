@@ -224,7 +224,7 @@ def restores_on_several_nodes(p):
 
 @claim
 def backups_and_dumps_are_taken_and_restored():
-    with Page("backup", "restore") as p:
+    with Page("backup", "dump", "restore") as p:
         for words in ("--archive", "skaidb.backups", "--until", "$ ska"):
             p.take(words)  # The next claim runs these.
         p.sh("mkdir -p /var/backups/skaidb /run/skaidb")

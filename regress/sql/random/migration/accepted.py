@@ -252,7 +252,7 @@ RULES = [
          "create|alter", "ok", r"42704 data type (\S+\[\]|[ty]\d+) has no"),
     Rule("deferrable arbiter",
          "PostgreSQL fails only if no other index has a conflict"
-         " (deferred-constraints.md).",
+         " (constraints.md).",
          r"insert .* on conflict |call", "ok", "55000 ON CONFLICT does"),
     Rule("cast in an immutable expression",
          "The text of floats, bytea and shapes depends on settings (indexes.md).",
@@ -330,7 +330,7 @@ RULES = [
     Rule("SET LOGGED beside a stored row type", "It rewrites nothing (no-effect.md).",
          r"alter table \S+ set logged", "0A000 .* uses its row type", "ok"),
     Rule("pending check of another table",
-         "The check runs at COMMIT, or its row is gone (deferred-constraints.md).",
+         "The check runs at COMMIT, or its row is gone (constraints.md).",
          "truncate|(alter|drop) table|create .*index|reindex",
          "55006 .* pending trigger",
          "ok"),

@@ -117,7 +117,10 @@ def settings_are_accepted_as_the_manual_writes_them():
         embedded, cluster = lines(p.take("--storage-cache"))
         check("cache_mb=4096" in p.read(p.serve(embedded).log), embedded)
         p.stop()
-        p.serve(p.take("--storage-scan-cache-percent"))
+        p.serve("SKAIDB_HTTP_LISTEN=127.0.0.1:7480 "
+                + p.take("--storage-scan-cache-percent"))
+        probe, status = lines(p.take("/readyz"))
+        wait_for(lambda: "# " + p.sh(probe).strip() == status, 30, probe)
         p.stop()
         p.sh(cluster)
         check("cache_mb=256" in p.read("var3/node-1.log"), cluster)
@@ -322,6 +325,25 @@ def a_lost_node_is_replaced():
         p.wait_until("select count(*) from skaidb.cluster", [(4,)])
         p.sql(p.take("REMOVE NODE"))
         has_nodes(p, "skai1", "skai3", "skai4")
+
+
+@claim
+def a_lost_shard_is_declared_and_a_lost_catalog_shows():
+    with Page("lost-shards", "quorum-recovery") as p:
+        p.sh(CLUSTER)
+        has_nodes(p, "skai1", "skai2", "skai3")
+        p.sql("create table orders (id int primary key) with (nodes = ['skai2']);")
+        p.sql("insert into orders values (1);")
+        kill_node(p, 2)
+        query, shown = next(statements(p.take("skaidb.survival")))
+        p.wait_until(query, [(name,) for name in shown])
+        p.wait_until(p.take("DECLARE LOST"), None)  # It fails for the first seconds.
+        p.sql("alter cluster remove node 'skai2';\n" + p.take("skaidb.lost_shards"))
+        p.sql("restore lost shards accept data loss;")
+        equal(p.sql("select count(*) from orders;"), ["0"])
+        has_nodes(p, "skai1", "skai3")
+        kill_node(p, 3)
+        p.wait_until(p.take("placement = 0"), [("skai1", "up"), ("skai3", "down")])
 
 
 def moves_end(p):

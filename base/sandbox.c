@@ -35,8 +35,9 @@
 #define ABANDON_MS 50
 /* A child that has handled a larger message is ended to release its memory. */
 #define REUSE_BYTES (4u << 20)
-/* So is one in which a library has taken more. */
-#define LIBRARY_REUSE_BYTES (96u << 20)
+/* So is one in which a library has taken more. A sanitizer's own memory counts
+ * too, and would end the child after every call of PROJ. */
+#define LIBRARY_REUSE_BYTES ((WITH_ASAN || WITH_TSAN ? 1024u : 96u) << 20)
 #define LIBRARY_BYTES_MIN   (128u << 20)
 #define LIBRARY_CALLS_MAX   32u
 /* The exit status of a child in which a library has run out of memory. */

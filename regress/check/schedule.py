@@ -178,6 +178,8 @@ class Schedule:
 
     def await_one(self) -> None:
         pid, status, usage = os.wait4(-1, 0)
+        if pid not in self.jobs:
+            return  # A shell that runs the check with exec leaves it its children.
         job, status = self.jobs.pop(pid), os.waitstatus_to_exitcode(status)
         cpu = usage.ru_utime + usage.ru_stime
         if status < 0:

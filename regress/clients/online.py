@@ -82,7 +82,13 @@ BACKFILL_STALLS = """select rows_done = 19999 from skaidb.jobs
     where indexrelid = to_regclass('u') and indisvalid"""
 
 
-def stalled_build(a, ddl):
+UPDATE_LAST = "update t set n = n where id = 20000"
+# An update of the row may also write its entry, which writers of its value wait for.
+LOCK_LAST = """update t set n = n
+    where id = (select -id from t where id = 20000 for update)"""
+
+
+def stalled_build(a, ddl, hold=UPDATE_LAST):
     """Starts a unique index u on t, and returns the statement and a block whose
     row lock keeps the backfill from ending."""
     run(a, "insert into t select g, g from generate_series(3, 20000) g")
@@ -91,7 +97,7 @@ def stalled_build(a, ddl):
     for _ in range(10):
         gate, holder = user("begin", "update t set n = n where id = 1"), user("begin")
         build = blocked(a, ddl, gate)
-        lock = blocked(holder, "update t set n = n where id = 20000", a)
+        lock = blocked(holder, hold, a)
         run(gate, "commit")
         equal(lock.end(), None)
         seen = wait_for(lambda: rows(watcher, BACKFILL_STALLS), 60, "it ends or stalls")
@@ -232,7 +238,7 @@ def a_late_cancel_leaves_a_finished_index_to_its_writers():
 def writers_commit_without_the_entries_of_a_build_that_failed():
     for cancel in True, False:
         a = fresh("set skaidb.ddl_wait = '60s'")
-        build, holder = stalled_build(a, "create unique index u on t (n)")
+        build, holder = stalled_build(a, "create unique index u on t (n)", LOCK_LAST)
         block = writer("begin", "insert into t values (-1, -1)")
         bulk = writer("begin", "insert into t select -g, -g "
                       "from generate_series(10, 30009) g")

@@ -1,11 +1,15 @@
 #!/usr/bin/python3
 """Views, functions and traces show a role no data that it cannot read."""
 import contextlib
+import re
 import subprocess
 
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
 
+# ALL FUNCTIONS leaves these out, so that a dump restores into PostGIS.
+ONLY_IN_SKAIDB = (r"_postgis_|(box[23]d|spheroid)_(recv|send)\(|"
+                  r"geography_(in|recv|ne)\(|st_clusterkmeans\(geometry,integer\)")
 cluster = None
 
 
@@ -103,7 +107,8 @@ def privileges_on_extensions_survive_a_dump_and_a_copy():
         revoke all on all functions in schema public from public;
         grant all on all functions in schema public to guest""")
     expected = cluster.query("use locked;" + acls)
-    equal({acl for _, acl in expected}, {"{postgres=X/postgres,guest=X/postgres}"})
+    equal({acl for name, acl in expected if not re.match(ONLY_IN_SKAIDB, name)},
+          {"{postgres=X/postgres,guest=X/postgres}"})
     subprocess.run(["psql", *server, "-Xq", "-vON_ERROR_STOP=1", "loaded"], check=True,
                    input=subprocess.check_output(["pg_dump", *server, "locked"]),
                    stdout=subprocess.DEVNULL)

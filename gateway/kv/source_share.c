@@ -62,7 +62,6 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	st->msg.table = what->table->id;
 	st->msg.consistency =
 	    (uint8_t)gw_read_consistency(sc->src->stmt, &sc->what->read);
-	st->msg.hints = what->hints % CL_HINT_PAGE_UNIT;
 	st->msg.start = keys->start;
 	st->msg.end = keys->end;
 	st->msg.after = keys->after;
@@ -72,9 +71,11 @@ feed_new(struct sql_scan *sc, uint32_t leader, const struct share *keys)
 	if (st->msg.limit > sc->emitted)
 		st->msg.limit -= sc->emitted;
 	st->msg.bytes = (uint32_t)sc->src->stmt->worker->conf->page_bytes;
-	if (what->skip && !sc->local_filter &&
-	    gw_has_level(sc->src->stmt, CL_FEATURE_SCAN_OPTIONS))
-		st->msg.skip = what->skip;
+	/* Older nodes refuse a request that has these fields. */
+	if (gw_has_level(sc->src->stmt, CL_FEATURE_SCAN_OPTIONS)) {
+		st->msg.hints = what->hints % CL_HINT_PAGE_UNIT;
+		st->msg.skip = sc->local_filter ? 0 : what->skip;
+	}
 	if (what->few && may_start_small(sc) && !st->msg.limit &&
 	    st->msg.bytes > first_page)
 		st->msg.bytes = first_page;

@@ -253,6 +253,15 @@ class Run:
                 equal(r.query(CHECKSUMS), checksums, timestamp(point))
                 verify(r.query, self.clients, point)
 
+    def print_logs(self, since, seconds):
+        """The servers' logs are gone when check_waits fails."""
+        begin = datetime.datetime.fromisoformat(since).timestamp()
+        first, last = ("t=" + timestamp(t) for t in (begin - 1, begin + seconds + 1))
+        print(*sorted(f"{line.rstrip()} process={p.name}"
+                      for p in self.cluster.nodes + self.cluster.gateways
+                      for line in self.cluster.log_lines(p.log)
+                      if first <= line <= last), sep="\n")
+
     def check(self, archive):
         errors = {}
         for c in self.clients:
@@ -262,6 +271,9 @@ class Run:
         print("   %d faults, %d commits, errors %s; longest waits:" % (
             len(self.faults), sum(len(c.acked) for c in self.clients),
             {code: len(x) for code, x in errors.items()}), *waits, sep="\n   ")
+        took, since, _ = self.longest_waits(besides=self.sick_spells)[0]
+        if took > WAIT_MAX:
+            self.print_logs(since, took)
         if ORDERED:
             transfers = sum("event=transferred" in x for n in self.cluster.nodes
                             for x in self.cluster.log_lines(n.log))

@@ -10,6 +10,7 @@
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/schema/table_options.h"
+#include "gateway/worker/retry.h"
 #include "gateway/worker/worker.h"
 #include "upgrade/gateway/upgrade.h"
 
@@ -140,22 +141,37 @@ invite_by(struct gw_portal *p, struct gw_peer *member,
 	return call.result;
 }
 
+static bool
+is_answer(enum gw_result r)
+{
+	return r == GW_OK || r == GW_FAILED;
+}
+
+/* Repeats the request for a moment, because a node that has just started may be
+ * changing its address, and a failed connection pauses before it is retried. */
 static struct err *
 invite(struct gw_portal *p, const struct cl_invite *m)
 {
 	struct gw_worker *w = p->stmt.worker;
-	struct cl_catalog *c = gw_catalog_retain_now(w->catalog, p->arena);
+	uint64_t begun_us = world_mono_us(w->world);
 	enum gw_result r = GW_NOT_SENT;
-	const struct cl_object *o;
 	struct err *e = NULL;
 	bool passed_on = false; /* perhaps */
-	size_t at = 0;
+	unsigned tries = 0;
 
-	while (
-	    r != GW_OK && r != GW_FAILED && (o = cl_each(c, CL_MEMBER, &at))) {
-		r = invite_by(p, gw_peers_member(w->peers, c, o->id), m, &e);
-		passed_on |= r == GW_UNKNOWN;
-	}
+	do {
+		struct cl_catalog *c =
+		    gw_catalog_retain_now(w->catalog, p->arena);
+		const struct cl_object *o;
+		size_t at = 0;
+
+		while (!is_answer(r) && (o = cl_each(c, CL_MEMBER, &at))) {
+			r = invite_by(
+			    p, gw_peers_member(w->peers, c, o->id), m, &e);
+			passed_on |= r == GW_UNKNOWN;
+		}
+	} while (!is_answer(r) && !gw_retry_briefly(&p->stmt, p->arena, ++tries,
+				      begun_us, "No node is reachable."));
 	TRY(gw_stmt_check(&p->stmt, p->arena));
 	if (r == GW_OK ||
 	    (passed_on && e && err_is(e, ERRCODE_DUPLICATE_OBJECT)))

@@ -347,16 +347,26 @@ def writers_commit_after_a_reindex_is_cancelled_with_its_copy_built():
 
 @slow_claim
 def a_backfill_waits_for_the_rows_of_begin_atomic():
-    a = fresh("set skaidb.ddl_wait = '60s'")
-    build, holder = stalled_build(a, "create unique index u on t (n)")
-    atomic = writer("begin atomic")
-    update = blocked(atomic, "update t set n = -n where id = 20000", holder)
-    run(holder, "commit")
-    equal(update.end(), None)
-    await_row("select where pg_blocking_pids(%d) = '{%d}'" % (a.pid, atomic.pid))
-    run(atomic, "commit")
-    equal(build.end(), None)
-    equal(one(a, "select id from t where n = -20000"), 20000)
+    # The row may get its entry before the block has locked it.
+    for _ in range(10):
+        a = fresh("set skaidb.ddl_wait = '60s'")
+        build, holder = stalled_build(a, "create unique index u on t (n)")
+        atomic = writer("begin atomic")
+        update = blocked(atomic, "update t set n = -n where id = 20000", holder)
+        run(holder, "commit")
+        equal(update.end(), None)
+        waits = "select where pg_blocking_pids(%d) = '{%d}'" % (a.pid, atomic.pid)
+        seen = wait_for(lambda: rows(holder, waits) or not build.thread.is_alive(),
+                        30, "the build waits or ends")
+        run(atomic, "commit")
+        equal(build.end(), None)
+        equal(one(a, "select id from t where n = -20000"), 20000)
+        run(a, "insert into t values (0, 20000)")
+        fails(a, "insert into t values (-1, -20000)", errors.UniqueViolation)
+        if seen is not True:
+            return
+        close_all()
+    check(False, "the backfill never waited")
 
 
 @slow_claim

@@ -42,7 +42,9 @@ def before():
     if cluster:
         return
     cluster = Cluster(nodes=1, gateways=1)
-    cluster.query("create table wide (id int primary key, t text)")
+    # An automatic ANALYZE would add its sample, 30 MB, to one of the peaks.
+    cluster.query("create table wide (id int primary key, t text) "
+                  "with (autovacuum_enabled = false)")
     loaded = Peaks()
     c = cluster.connect()
     # Applied as it comes.

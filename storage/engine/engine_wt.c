@@ -510,7 +510,6 @@ start_threads(struct engine_wt *e)
 	st_wt_session(&e->store, &e->loop_kv, e->arena);
 	if (n <= 0)
 		return;
-	st_wt_serve_network(&e->loop_kv);
 	e->workers = NEW_N(e->arena, struct worker, (size_t)n);
 	e->n_workers = n;
 	if (world_is_strand(e->base.world))

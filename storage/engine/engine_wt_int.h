@@ -90,7 +90,6 @@ struct wt_kv {
 	uint32_t n_used;
 	struct st_churn churn;       /* of the present attempt */
 	struct engine_job *awaiting; /* the job, if it awaits its prefetches */
-	bool serves_network;         /* see st_wt_serve_network */
 };
 
 /* ---- engine_wt_files.c ---- */
@@ -189,10 +188,6 @@ void st_wt_readers_close(struct st_wt_readers *r);
 
 /* Opens a session for the calling thread. Its cursors live in `a`. */
 void st_wt_session(struct st_wt *e, struct wt_kv *kv, struct arena *a);
-/* Marks the session of a network thread, which never waits for room in the
- * cache. Such a wait can last as long as another job's snapshot, and the node
- * would seem dead. Each write still waits where its log entry is appended. */
-void st_wt_serve_network(struct wt_kv *kv);
 /* Runs the job until it meets no conflict, and sets its result. */
 void st_wt_run(struct wt_kv *kv, struct engine_job *job);
 /* Returns when everything that any thread has committed is on disk. */

@@ -6,7 +6,6 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
-#include "base/mutate.h"
 #include "storage/engine/engine_wt_int.h"
 #include "storage/engine/packs.h"
 #include "storage/engine/wt_private.h"
@@ -502,18 +501,10 @@ static void
 allow_exceeding_cache(struct wt_kv *kv, bool allowed)
 {
 	int r = kv->session->reconfigure(kv->session,
-	    allowed || kv->serves_network ? "ignore_cache_size=true"
-					  : "ignore_cache_size=false");
+	    allowed ? "ignore_cache_size=true" : "ignore_cache_size=false");
 
 	if (r != 0)
 		st_wt_die(kv->store, "reconfigure", r);
-}
-
-void
-st_wt_serve_network(struct wt_kv *kv)
-{
-	kv->serves_network = !mutate("network_awaits_cache");
-	allow_exceeding_cache(kv, false);
 }
 
 /* Outside a transaction, a search first helps to evict pages until the cache is

@@ -40,7 +40,6 @@ after_turn(void *arg)
 	if (!list_empty(&t->jobs) && !t->arena) {
 		t->arena = arena_new(NULL, "engine session");
 		st_wt_session(&e->store, &t->kv, t->arena);
-		st_wt_serve_network(&t->kv);
 	}
 	st_wt_run_batch(e, &t->kv, &t->jobs);
 	if (t->replaces)

@@ -384,7 +384,8 @@ static bool
 is_short_read(const struct engine_wt *e, const struct engine_job *job)
 {
 	return job->lane == ENGINE_LANE_ANY && job->kind == ENGINE_READ &&
-	       !job->slow && e->store.conf.inline_reads;
+	       !job->slow && e->store.conf.inline_reads &&
+	       !st_wt_is_out_of_credit(&e->store);
 }
 
 /* On the loop's thread? Never what asks for a flush, or would overtake its
@@ -400,7 +401,7 @@ runs_inline(const struct engine_wt *e, const struct engine_job *job)
 	if (e->network)
 		return false;
 	if (job->light && !job->durable)
-		return e->store.conf.inline_writes && e->away == 0 &&
+		return st_wt_may_write_inline(e) && e->away == 0 &&
 		       e->n_inline < INLINE_MAX;
 	return is_short_read(e, job) &&
 	       (e->n_workers < SPARE_WORKERS || e->n_reads < INLINE_MAX);
@@ -510,6 +511,7 @@ start_threads(struct engine_wt *e)
 	st_wt_session(&e->store, &e->loop_kv, e->arena);
 	if (n <= 0)
 		return;
+	st_wt_serve_network(&e->loop_kv);
 	e->workers = NEW_N(e->arena, struct worker, (size_t)n);
 	e->n_workers = n;
 	if (world_is_strand(e->base.world))

@@ -55,6 +55,9 @@ struct st_wt {
 	WT_SESSION *sampler;           /* of the loop, for statistics */
 	struct timer sample_timer;
 	_Atomic bool cache_has_room; /* as of the last sample */
+	/* Pages that network threads have read since a job of another thread
+	 * last got room in the cache. */
+	_Atomic unsigned pages_on_credit;
 	struct st_wt_page_reads {
 		uint64_t count, total_us, at_us; /* as of their last change */
 		uint64_t *mean_us;               /* of struct engine, or NULL */
@@ -90,6 +93,7 @@ struct wt_kv {
 	uint32_t n_used;
 	struct st_churn churn;       /* of the present attempt */
 	struct engine_job *awaiting; /* the job, if it awaits its prefetches */
+	bool serves_network;         /* see st_wt_serve_network */
 };
 
 /* ---- engine_wt_files.c ---- */
@@ -170,6 +174,8 @@ void st_wt_slow_close(struct st_wt_slow *p);
 extern _Thread_local struct engine *st_wt_timed_engine;
 /* Set by each read from a file in this thread. */
 extern _Thread_local bool st_wt_has_missed;
+/* Counts those reads. */
+extern _Thread_local unsigned st_wt_file_reads;
 /* Replaces pread in WiredTiger. */
 ssize_t st_wt_timed_pread(int fd, void *to, size_t bytes, off_t offset);
 
@@ -188,6 +194,13 @@ void st_wt_readers_close(struct st_wt_readers *r);
 
 /* Opens a session for the calling thread. Its cursors live in `a`. */
 void st_wt_session(struct st_wt *e, struct wt_kv *kv, struct arena *a);
+/* Marks the session of a network thread, which never waits for room in the
+ * cache. Such a wait can last as long as another job's snapshot, and the node
+ * would seem dead. Each write still waits where its log entry is appended. */
+void st_wt_serve_network(struct wt_kv *kv);
+/* Whether network threads have read so many pages that the next jobs must run
+ * on threads that do wait. This bounds what they add to a full cache. */
+bool st_wt_is_out_of_credit(const struct st_wt *e);
 /* Runs the job until it meets no conflict, and sets its result. */
 void st_wt_run(struct wt_kv *kv, struct engine_job *job);
 /* Returns when everything that any thread has committed is on disk. */

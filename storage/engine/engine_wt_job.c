@@ -6,6 +6,7 @@
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/mutate.h"
 #include "storage/engine/engine_wt_int.h"
 #include "storage/engine/packs.h"
 #include "storage/engine/wt_private.h"
@@ -15,6 +16,8 @@
 #define PAUSE_MAX_US      100000u
 /* What a deleted key counts as: the size of its value is not known. */
 #define DELETED_BYTES 64u
+/* What network threads may read before another thread has waited for room. */
+#define CREDIT_PAGES 32u
 /* The width of a cursor's flags depends on the library's version. */
 #define CLEAR_FLAG(c, flag) ((c)->flags ^= (c)->flags & (flag))
 
@@ -501,10 +504,39 @@ static void
 allow_exceeding_cache(struct wt_kv *kv, bool allowed)
 {
 	int r = kv->session->reconfigure(kv->session,
-	    allowed ? "ignore_cache_size=true" : "ignore_cache_size=false");
+	    allowed || kv->serves_network ? "ignore_cache_size=true"
+					  : "ignore_cache_size=false");
 
 	if (r != 0)
 		st_wt_die(kv->store, "reconfigure", r);
+}
+
+void
+st_wt_serve_network(struct wt_kv *kv)
+{
+	kv->serves_network = !mutate("network_awaits_cache");
+	allow_exceeding_cache(kv, false);
+}
+
+bool
+st_wt_is_out_of_credit(const struct st_wt *e)
+{
+	return atomic_load_explicit(
+		   &e->pages_on_credit, memory_order_relaxed) >= CREDIT_PAGES &&
+	       !mutate("network_reads_unbounded");
+}
+
+/* After a job that has read so many pages. On any thread but a network thread,
+ * the job began by waiting for room. */
+static void
+account_pages(struct wt_kv *kv, unsigned pages)
+{
+	struct st_wt *e = kv->store;
+
+	if (kv->serves_network && pages > 0)
+		atomic_fetch_add(&e->pages_on_credit, pages);
+	else if (!kv->serves_network && st_wt_is_out_of_credit(e))
+		atomic_store(&e->pages_on_credit, 0);
 }
 
 /* Outside a transaction, a search first helps to evict pages until the cache is
@@ -539,7 +571,7 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 	uint64_t limit =
 	    e->conf.conflict_us ? e->conf.conflict_us : CONFLICT_US;
 	uint64_t paused = 0;
-	unsigned pause = 1000, tries;
+	unsigned pause = 1000, tries, reads = st_wt_file_reads;
 	struct engine_job remedy;
 	bool large = may_exceed_cache(job);
 
@@ -572,6 +604,7 @@ st_wt_run(struct wt_kv *kv, struct engine_job *job)
 	if (tries > 1)
 		st_change_buffer_note_retry(e->change_buffer, -1);
 	st_packer_job_done(kv->kv.packer);
+	account_pages(kv, st_wt_file_reads - reads);
 	job->result = kv_result(&kv->kv, job->kind);
 }
 

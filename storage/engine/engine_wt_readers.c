@@ -65,6 +65,7 @@ struct st_wt_readers {
 
 _Thread_local struct engine *st_wt_timed_engine;
 _Thread_local bool st_wt_has_missed;
+_Thread_local unsigned st_wt_file_reads;
 
 static long
 sleeps_of_thread(void)
@@ -87,6 +88,7 @@ st_wt_timed_pread(int fd, void *to, size_t bytes, off_t offset)
 	if (ST_WT_11)
 		n = st_wt_preload_filter(fd, to, bytes, offset, n);
 	st_wt_has_missed = true;
+	st_wt_file_reads++;
 	if (!e || n < 0)
 		return n;
 	us = world_mono_us(e->world) - us;

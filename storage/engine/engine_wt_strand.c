@@ -40,6 +40,7 @@ after_turn(void *arg)
 	if (!list_empty(&t->jobs) && !t->arena) {
 		t->arena = arena_new(NULL, "engine session");
 		st_wt_session(&e->store, &t->kv, t->arena);
+		st_wt_serve_network(&t->kv);
 	}
 	st_wt_run_batch(e, &t->kv, &t->jobs);
 	if (t->replaces)
@@ -67,7 +68,7 @@ can_replace(const struct worker *w)
 	uint32_t self = 1u << (w - e->workers);
 	unsigned n = 0;
 
-	if (!e->store.conf.inline_writes || !(e->idle & ~e->replaced & self) ||
+	if (!st_wt_may_write_inline(e) || !(e->idle & ~e->replaced & self) ||
 	    !list_empty(&w->queue))
 		return false;
 	LIST_FOREACH(at, &w->incoming)

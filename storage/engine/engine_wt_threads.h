@@ -80,6 +80,13 @@ splice(struct list *to, struct list *from)
 	list_init(from);
 }
 
+static inline bool
+st_wt_may_write_inline(const struct engine_wt *e)
+{
+	return e->store.conf.inline_writes &&
+	       !st_wt_is_out_of_credit(&e->store);
+}
+
 /* engine_wt.c */
 void st_wt_run_batch(struct engine_wt *e, struct wt_kv *kv, struct list *batch);
 void st_wt_wake(struct engine_wt *e, uint32_t workers, bool flusher);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -984,11 +985,11 @@ stride_job(struct kv *kv, void *arg)
 }
 
 static void
-on_small_cache(void (*test)(struct rig *r))
+on_small_cache(enum rig_kind kind, void (*test)(struct rig *r))
 {
 	struct rig r;
 
-	rig_start(&r, RIG_WT);
+	rig_start(&r, kind);
 	r.conf.cache_bytes = 8u << 20;
 	rig_open(&r);
 	rig_run(&r, test);
@@ -1013,7 +1014,105 @@ change_all_pages(struct rig *r)
 static void
 a_job_beyond_the_cache_runs_once(void)
 {
-	on_small_cache(change_all_pages);
+	on_small_cache(RIG_WT, change_all_pages);
+}
+
+#define HOARD_MS 10000
+
+struct hoard {
+	atomic_bool filled, released, gave_up;
+	int left;
+};
+
+/* Uncommitted changes cannot be evicted. These exceed the cache. */
+static void
+hoard_job(struct kv *kv, void *arg)
+{
+	static const char row[1000];
+	struct hoard *h = arg;
+	int ms = 0;
+
+	stride_job(kv, &(struct stride){1000, 1, 12000, {row, sizeof row}, 0});
+	atomic_store(&h->filled, true);
+	while (!atomic_load(&h->released) && ++ms < HOARD_MS)
+		usleep(1000);
+	atomic_store(&h->gave_up, ms == HOARD_MS);
+}
+
+static void
+hoard_done(void *arg, enum engine_result result)
+{
+	blocked_done(&((struct hoard *)arg)->left, result);
+}
+
+static void
+write_beside_a_full_cache(struct rig *r)
+{
+	struct hoard h = {.left = 1};
+	struct engine_job large = {.lane = ENGINE_LANE_POOL,
+	    .kind = ENGINE_WRITE,
+	    .slow = true,
+	    .run = hoard_job,
+	    .done = hoard_done,
+	    .arg = &h};
+	struct stride one = {.step = 1, .n = 1, .value = STR("x")};
+
+	engine_submit(r->engine, &large);
+	while (!atomic_load(&h.filled))
+		rig_sleep(r, 1000);
+	CHECK(engine_run_light(r->engine, 1, stride_job, &one) == ENGINE_OK);
+	atomic_store(&h.released, true);
+	while (h.left)
+		rig_sleep(r, 1000);
+	CHECK(!atomic_load(&h.gave_up));
+}
+
+static void
+a_network_thread_does_not_wait_for_the_cache(void)
+{
+	on_small_cache(RIG_WT, write_beside_a_full_cache);
+	on_small_cache(RIG_WT_STRAND, write_beside_a_full_cache);
+}
+
+struct lookups {
+	uint32_t key;
+	unsigned on_workers;
+};
+
+static void
+lookup_job(struct kv *kv, void *arg)
+{
+	struct lookups *l = arg;
+	uint32_t key = __builtin_bswap32(l->key);
+	char thread[16] = "";
+	struct str value;
+
+	(void)kv_get(kv, KV_ROWS, str_of(&key, sizeof key), &value);
+	(void)prctl(PR_GET_NAME, thread);
+	l->on_workers += strcmp(thread, "skaidb-engine") == 0;
+}
+
+/* The table has 24 MB, so most of the 600 lookups read a page. */
+static void
+read_beyond_the_cache(struct rig *r)
+{
+	static const char row[1000];
+	struct lookups l = {.on_workers = 0};
+
+	for (uint32_t first = 0; first < 24000; first += 1000)
+		CHECK(write_with(r, 1, stride_job,
+			  &(struct stride){first, 1, 1000, {row, sizeof row},
+			      0}) == ENGINE_OK);
+	for (l.key = 0; l.key < 24000; l.key += 40)
+		CHECK(read_with(r, lookup_job, &l) == ENGINE_OK);
+	CHECK(l.on_workers > 0);
+	CHECK(l.on_workers < 60);
+}
+
+static void
+workers_make_room_for_what_network_threads_read(void)
+{
+	on_small_cache(RIG_WT_STRAND, read_beyond_the_cache);
 }
 
 static struct timespec
@@ -1047,11 +1146,15 @@ write_short_keys(struct rig *r)
 static void
 many_short_keys_start_a_checkpoint(void)
 {
-	on_small_cache(write_short_keys);
+	on_small_cache(RIG_WT, write_short_keys);
 }
 
 CU_MAIN("engine",
     {"a_job_beyond_the_cache_runs_once", a_job_beyond_the_cache_runs_once},
+    {"a_network_thread_does_not_wait_for_the_cache",
+	a_network_thread_does_not_wait_for_the_cache},
+    {"workers_make_room_for_what_network_threads_read",
+	workers_make_room_for_what_network_threads_read},
     {"many_short_keys_start_a_checkpoint", many_short_keys_start_a_checkpoint},
     {"put_get_delete", put_get_delete},
     {"a_value_read_survives_a_write", a_value_read_survives_a_write},

@@ -25,6 +25,7 @@
 #include "cluster/catalog_placement.h"
 #include "cluster/catalog_replication.h"
 #include "cluster/catalog_shards.h"
+#include "cluster/catalog_site.h"
 #include "cluster/catalog_text_search.h"
 #include "cluster/feature.h"
 #include "cluster/locale.h"
@@ -135,6 +136,7 @@ struct cl_cluster {
 	 * CL_FEATURE_MOCK_SECRET on. Like real salts, it outlasts the cluster
 	 * key. It starts as that key's `salt_secret`, so no salt changes. */
 	struct str mock_secret;
+	struct cl_site site;
 };
 
 #define CL_ALIAS_MAX     63u
@@ -430,6 +432,7 @@ struct cl_table {
 	/* Without a primary key: the id of the column whose values a load has
 	 * made the keys of its rows; or 0. */
 	uint32_t load_key;
+	uint32_t origin; /* on a standby: see cl_origin_number */
 };
 
 /* Whether queries must not rely on these results. */
@@ -551,6 +554,8 @@ struct cl_index {
 	/* A gateway writes the entries of existing rows, so the nodes do not
 	 * backfill them. */
 	bool entries_supplied;
+	/* On a standby, while it is building: the leaders have its entries. */
+	bool built_here;
 	uint32_t n_references; /* types and labels that its SQL text names */
 	const struct cl_reference *references;
 	/* A row has an entry for each of its terms (expr/inverted/terms.h). A

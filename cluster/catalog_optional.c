@@ -11,6 +11,7 @@
 #include "cluster/key.h"
 #include "cluster/object_ids.h"
 #include "cluster/shape.h"
+#include "cluster/site.h"
 
 /* The structure that holds a field, if it is not the object of one kind. */
 enum {
@@ -305,6 +306,23 @@ static const struct field fields[] = {
     [338] = {CL_PUBLICATION, FLAG, IN_OBJECT(u.publication.generated), 0},
     [339] = {CL_FOREIGN, FLAG, IN_OBJECT(u.foreign.period), 0},
     [345] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.load_key), 0},
+    [346] = {CL_TABLE, NUMBER, IN_OBJECT(u.table.origin), 0},
+    [347] = {CL_INDEX, FLAG, IN_OBJECT(u.index.built_here), 0},
+    [348] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.site.role), 0},
+    [349] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.site.era), 0},
+    [350] = {CL_CLUSTER, BIG, IN_OBJECT(u.cluster.site.position), 0},
+    [351] = {CL_CLUSTER, BIG, IN_OBJECT(u.cluster.site.boundary), 0},
+    [352] = {CL_CLUSTER, BIG, IN_OBJECT(u.cluster.site.promoted_at), 0},
+    [353] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.site.accepts_loss), 0},
+    [354] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.site.paused), 0},
+    [355] = {CL_CLUSTER, FLAG, IN_OBJECT(u.cluster.site.inconsistent), 0},
+    [356] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.site.checked_lap), 0},
+    [357] = {CL_CLUSTER, NUMBER, IN_OBJECT(u.cluster.site.max_lag_ms), 0},
+    [358] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.site.name), 0},
+    [359] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.site.archive), 0},
+    [360] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.site.origins), 0},
+    [361] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.site.moves), 0},
+    [362] = {CL_CLUSTER, TEXT, IN_OBJECT(u.cluster.site.outcome), 0},
 };
 
 /* By feature level: the first tag that needs it. */
@@ -649,6 +667,7 @@ cl_optional_read(struct reader *r, struct cl_object *o)
 	    (o->kind == CL_PLACEMENT &&
 		!cl_groups_are_valid(&o->u.placement)) ||
 	    (o->kind == CL_CLUSTER &&
-		!cl_id_reuse_is_valid(&o->u.cluster.reuse)))
+		(!cl_id_reuse_is_valid(&o->u.cluster.reuse) ||
+		    !cl_site_is_valid(&o->u.cluster.site))))
 		r->c.bad = true;
 }

@@ -550,6 +550,22 @@ cl_ddl_take_as(struct cl_ddl *d, const struct cl_counter *to)
 }
 
 void
+cl_ddl_follow_ids(struct cl_ddl *d, const struct cl_counter *to)
+{
+	struct cl_counter *k = counter(d);
+
+	k->next_id = to->next_id;
+	k->lap = to->lap;
+	k->lap_next = to->lap_next;
+}
+
+bool
+cl_ddl_has_writes(const struct cl_ddl *d)
+{
+	return d->counted || map_count(d->writes) > 0;
+}
+
+void
 cl_ddl_allow_temp(struct cl_ddl *d, struct cl_id_range *free)
 {
 	d->temp_ids = free;

@@ -36,6 +36,10 @@ uint32_t cl_ddl_fences(struct cl_ddl *d, uint32_t n);
 /* Takes the ids, fences and placement ids that have led to this counter in
  * another change of the same snapshot. This change must have taken none. */
 void cl_ddl_take_as(struct cl_ddl *d, const struct cl_counter *to);
+/* Takes the object ids and fences that another site's counter has taken. */
+void cl_ddl_follow_ids(struct cl_ddl *d, const struct cl_counter *to);
+/* Whether the change writes anything so far. */
+bool cl_ddl_has_writes(const struct cl_ddl *d);
 /* Lets the change include temporary objects, whose ids are taken from *free.
  * They are left out of the proposal: the caller applies them by itself. */
 void cl_ddl_allow_temp(struct cl_ddl *d, struct cl_id_range *free);

@@ -380,5 +380,7 @@
 #define CL_FEATURE_SORTED_BUILDS 12u
 /* Statements other than COPY load directly. */
 #define CL_FEATURE_DIRECT_QUERIES 12u
+/* struct cl_site, and the owners of an archive. */
+#define CL_FEATURE_STANDBY 12u
 
 #endif

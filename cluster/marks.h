@@ -19,6 +19,8 @@
 #define CL_TABLE_LOCKS 4u
 /* A fence (object_ids.h). The group's leaders need a catalog that has it. */
 #define CL_TABLE_ENTRY_FENCE 9u
+/* cl_site.era. The group's leaders need a catalog that has it. */
+#define CL_MARK_SITE 10u
 
 /* Versions that no table reaches: see dropped.h and enum st_table_state. */
 #define CL_SCHEMA_DROPPED (UINT32_MAX - 2)

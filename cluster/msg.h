@@ -240,7 +240,9 @@ enum cl_refusal {
 	CL_REFUSE_TOO_OLD = 18,
 	/* The rows are marked as lost (loss.h). */
 	CL_REFUSE_LOST = 24,
-	CL_REFUSE_MISPREDICTED = 25 /* by an attached draw */
+	CL_REFUSE_MISPREDICTED = 25, /* by an attached draw */
+	CL_REFUSE_READ_ONLY = 28,    /* the cluster is no primary (site.h) */
+	CL_REFUSE_UNARCHIVED = 29    /* archive_max_lag has passed */
 };
 
 /* What a lock on a row is good for, as in PostgreSQL (its manual, "Row-Level

@@ -40,6 +40,7 @@ const struct conf_rule cl_option_rules[] = {
     ONLINE("log_min_duration_statement"),
     ONLINE("log_min_error_statement"),
     ONLINE("log_statement"),
+    ONLINE("max_standby_archive_delay"),
     ONLINE("net_change_slots"),
     ONLINE("privilege_cache_timeout"),
     ONLINE("retention_grace"),

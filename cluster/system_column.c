@@ -106,3 +106,35 @@ cl_row_with_revision(
 		    str_of(bytes, revision ? sizeof bytes : sizeof xmin));
 	return buf_view(&b);
 }
+
+#define FIRST_STAMP_AT (sizeof(uint64_t) + sizeof(uint32_t))
+
+cl_stamp
+cl_row_first_stamp(struct str row, cl_stamp present)
+{
+	struct str v = stored_version(row);
+	struct cur in;
+
+	if (v.len < FIRST_STAMP_AT + sizeof(cl_stamp))
+		return present;
+	in = cur_of(str_skip(v, FIRST_STAMP_AT));
+	return cur_le64(&in);
+}
+
+struct str
+cl_row_for_replay(struct arena *a, struct str row, bool keeps_stamp)
+{
+	struct cl_row_head head;
+	struct buf b, version;
+
+	if (!keeps_stamp || !cl_row_head(row, &head))
+		return cl_row_with_xmin(a, row, cl_row_xmin(row));
+	buf_init(&version, a);
+	buf_le64(&version, cl_row_xmin(row));
+	buf_le32(&version, cl_row_revision(row));
+	buf_le64(&version, cl_row_first_stamp(row, head.stamp));
+	buf_init(&b, a);
+	buf_put(&b, row.p, cl_row_data_bytes(row));
+	cl_row_col(&b, CL_STORED_XMIN, CL_TAG_BYTEA, buf_view(&version));
+	return buf_view(&b);
+}

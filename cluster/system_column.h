@@ -10,7 +10,7 @@
 enum {
 	/* The last column of a row whose xmin does not follow from its stamp:
 	 * eight bytes, and four for a revision other than 0, little-endian. No
-	 * read names it. */
+	 * read names it. Eight more may follow: see cl_row_first_stamp. */
 	CL_STORED_XMIN = CL_COLUMNS_MAX + 2,
 	CL_COLUMN_CTID,
 	CL_COLUMN_XMIN, /* an xid8, of which SQL shows the lower half */
@@ -63,5 +63,12 @@ uint32_t cl_row_revision(struct str row);
 struct str cl_row_with_xmin(struct arena *a, struct str row, uint64_t xmin);
 struct str cl_row_with_revision(
     struct arena *a, struct str row, uint64_t xmin, uint32_t revision);
+
+/* Returns a copy of a stored row for another cluster, where it gets a new
+ * stamp. It keeps its xmin, and with `keeps_stamp` its first stamp too. */
+struct str cl_row_for_replay(struct arena *a, struct str row, bool keeps_stamp);
+/* The stamp that the version had where it was first committed. Without
+ * `keeps_stamp`, that is not known, and it returns the present one. */
+cl_stamp cl_row_first_stamp(struct str row, cl_stamp present);
 
 #endif

@@ -28,6 +28,7 @@
 #include "gateway/session/session_proxy.h"
 #include "gateway/session/statement_log.h"
 #include "gateway/settings/postgres_conf.h"
+#include "gateway/standby/standby.h"
 #include "gateway/stats/counters.h"
 #include "gateway/stats/history.h"
 #include "gateway/system/skaidb/index_status.h"
@@ -82,6 +83,7 @@ struct gw_server {
 	struct gw_worker *control;
 	struct gw_probe *probe;
 	struct gw_archiver *archiver;   /* runs on `control`; or NULL */
+	struct gw_standby *standby;     /* beside the archiver */
 	struct gw_scheduler *scheduler; /* runs on `control`; or NULL */
 	struct gw_write_counts *writes; /* shared by the workers */
 	struct gw_share *catalog;       /* of the workers and `control` */
@@ -318,6 +320,17 @@ archiver_end_ev(void *arg)
 }
 
 static void
+standby_end_ev(void *arg)
+{
+	struct gw_server *s = TAKE(struct gw_server, arg, SERVER_MAGIC);
+
+	if (s->standby)
+		gw_standby_stop(s->standby, archiver_end_ev, s);
+	else
+		archiver_end_ev(s);
+}
+
+static void
 server_end(struct gw_server *s)
 {
 	s->state = SERVER_ENDING;
@@ -332,9 +345,9 @@ server_end(struct gw_server *s)
 		world_real_free(s->seats[i].world);
 	}
 	if (s->scheduler)
-		gw_scheduler_stop(s->scheduler, archiver_end_ev, s);
+		gw_scheduler_stop(s->scheduler, standby_end_ev, s);
 	else
-		archiver_end_ev(s);
+		standby_end_ev(s);
 }
 
 static void
@@ -568,7 +581,7 @@ gw_server_start(struct world *w, struct arena *a,
     const struct gw_server_conf *conf, struct gw_server **out)
 {
 	struct gw_server *s = NEW(w->arena, struct gw_server);
-	struct filestore *archive = NULL;
+	struct filestore *archive = NULL, *followed = NULL;
 	struct gw_scheduler_conf schedule = {.store = NULL};
 
 	*out = s;
@@ -591,6 +604,8 @@ gw_server_start(struct world *w, struct arena *a,
 	if (*conf->archive) {
 		TRY(filestore_open(w->arena, conf->archive, true, &archive));
 		filestore_follow_reloads(archive);
+		TRY(filestore_open(w->arena, conf->archive, true, &followed));
+		filestore_follow_reloads(followed);
 	}
 	s->catalog = gw_share_new(w->arena, world_real_call);
 	s->control =
@@ -613,9 +628,12 @@ gw_server_start(struct world *w, struct arena *a,
 		TRY(gw_server_http_start(s, a, &s->http));
 	for (uint32_t i = 0; i < s->conf.threads; i++)
 		seat_start(s, i);
-	if (archive)
+	if (archive) {
 		s->archiver =
 		    gw_archiver_start(s->control, archive, &conf->archiver);
+		s->standby = gw_standby_start(s->control, followed, s->archiver,
+		    &(struct gw_standby_conf){.poll_us = 0});
+	}
 	if (schedule.store)
 		s->scheduler = gw_scheduler_start(s->control, &schedule);
 	return NULL;

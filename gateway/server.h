@@ -152,6 +152,10 @@ struct gw_server_conf {
 		"TIME",                                                        \
 		"How often new commits are added to the archive. A restore "   \
 		"after the loss of the cluster lacks about this much."},       \
+	    {"max_standby_archive_delay", CONF_DURATION, "30s", 0,             \
+		7ll * 86400 * 1000000, "TIME",                                 \
+		"How long a standby lets queries delay the schema changes "    \
+		"that would harm them."},                                      \
 	    {"slot_retention", CONF_DURATION, "72h", 1000000,                  \
 		3660ll * 86400 * 1000000, "TIME",                              \
 		"How far a replication slot may fall behind before it is "     \

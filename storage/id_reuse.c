@@ -5,6 +5,7 @@
 #include "cluster/id_census.h"
 #include "cluster/marks.h"
 #include "cluster/publication.h"
+#include "cluster/site.h"
 #include "storage/index/entry_tables.h"
 #include "storage/placement/purge.h"
 #include "storage/placement/rounds.h"
@@ -464,6 +465,32 @@ end_clearing(struct driver *x, struct cl_id_reuse next)
 	return store(x, next);
 }
 
+/* A standby takes each step when its primary has. So it only records that its
+ * nodes are ready for the next one. */
+static bool
+check_for_replay(struct driver *x)
+{
+	const struct cl_id_reuse *r = cl_id_reuse_of(x->catalog);
+	struct st_node *n = x->node;
+	struct cl_catalog *now;
+	struct cl_object o;
+	struct cl_ddl *d;
+	uint64_t token;
+
+	if (r->state == CL_LAP_CLEARING ? !all_are_clear(x)
+					: !all_agree(x, &token))
+		return false;
+	now = st_catalog_pin(n, x->arena);
+	if (!is_current(x, now))
+		return false;
+	o = *cl_find(now, CL_CLUSTER, 0);
+	o.u.cluster.site.checked_lap = cl_site_lap_step(r);
+	d = cl_ddl_new(x->arena, now);
+	cl_ddl_in_turn(d);
+	cl_ddl_replace(d, &o);
+	return st_propose_ddl(n, x->arena, d);
+}
+
 /* Returns whether it has taken a step. */
 static bool
 step(struct driver *x)
@@ -471,6 +498,8 @@ step(struct driver *x)
 	struct cl_id_reuse next = *cl_id_reuse_of(x->catalog);
 	uint64_t token;
 
+	if (cl_site_of(x->catalog)->role != CL_SITE_PRIMARY)
+		return check_for_replay(x);
 	if (next.state == CL_LAP_READY)
 		return list_lap(x, next);
 	if (next.state == CL_LAP_CLEARING)
@@ -501,6 +530,9 @@ has_work(const struct st_node *n)
 
 	if (!st_catalog_has_level(n, CL_FEATURE_ID_REUSE))
 		return false;
+	if (cl_site_of(c)->role != CL_SITE_PRIMARY)
+		return r->state >= CL_LAP_CLEARING &&
+		       cl_site_of(c)->checked_lap != cl_site_lap_step(r);
 	if (r->state == CL_LAP_READY)
 		return cl_ids_lap(c) == r->lap &&
 		       cl_ids_left(c) <= CL_LAP_IDS_MAX;

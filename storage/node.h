@@ -39,7 +39,8 @@ struct st_conf {
 	const char *cluster_id; /* the only cluster to belong to; "" = any */
 	bool one_cluster;       /* no other exists, so seeds are not compared */
 	bool invited;           /* there, by one of them: invite.h */
-	bool witness;           /* there, to mirror the others: witness.h */
+	const char *standby; /* the name that a restore gives it; may be NULL */
+	bool witness;        /* there, to mirror the others: witness.h */
 	bool rebuild;        /* a cluster of what this witness has: rebuild.h */
 	bool rebuild_anyway; /* also if that is not whole */
 	bool offer;          /* only serves a recovery: recover/survivor.h */

@@ -5,6 +5,8 @@
 #include "cluster/backup/survey_int.h"
 #include "cluster/identity.h"
 
+#define TAKEOVERS_KEPT 16u
+
 /* The name of the next segment. Only the writer that has committed a segment's
  * predecessor may leave out the term, so that name is unique too. */
 enum next_name { WITH_TERM, WITHOUT_TERM, USED_UP };
@@ -18,12 +20,13 @@ struct cl_archive {
 	bool locked, claimed;
 	enum next_name next_name;
 	struct cl_packer packer;
+	cl_stamp max_lag;
 };
 
 struct cl_segment {
 	struct cl_archive *archive;
 	struct cl_rows_writer file; /* its arena is a root */
-	bool keep;
+	bool keep, resumes;
 	struct cl_omissions omitted;
 };
 
@@ -123,6 +126,11 @@ load_head(struct cl_archive *ar, struct arena *a)
 	ar->head.writer = found.writer;
 	ar->head.last_base = found.last_base;
 	ar->head.locked = found.locked;
+	ar->head.ownership = found.ownership;
+	ar->head.ownership.takeovers =
+	    NEW_N(ar->arena, struct cl_takeover, found.ownership.n + 1);
+	for (uint32_t i = 0; i < found.ownership.n; i++)
+		ar->head.ownership.takeovers[i] = found.ownership.takeovers[i];
 	for (uint32_t i = 0; i < found.n; i++)
 		add_chain(ar, &found.chains[i]);
 	return NULL;
@@ -245,6 +253,140 @@ cl_archive_pack(struct cl_archive *ar, struct arena *a, uint32_t window)
 	return newest(ar) ? cl_packer_step(&ar->packer, ar->arena, &store,
 				newest(ar), window)
 			  : NULL;
+}
+
+/* ---- owners ---- */
+
+const struct cl_ownership *
+cl_archive_ownership(const struct cl_archive *ar)
+{
+	return &ar->head.ownership;
+}
+
+const uint8_t *
+cl_archive_owner(const struct cl_archive *ar)
+{
+	return cl_ownership_owner(&ar->head.ownership, ar->head.cluster);
+}
+
+bool
+cl_archive_is_closed(const struct cl_archive *ar)
+{
+	const struct cl_ownership *o = &ar->head.ownership;
+
+	for (uint32_t i = 0; newest(ar) && i < o->n; i++)
+		if (o->takeovers[i].breaks &&
+		    newest(ar)->from < o->takeovers[i].resumed)
+			return true;
+	return false;
+}
+
+static cl_stamp
+end_of(const struct cl_head *h)
+{
+	cl_stamp end = 0;
+
+	for (uint32_t i = 0; i < h->n; i++)
+		end = cl_stamp_max(end, h->chains[i].until);
+	return end;
+}
+
+/* No reader needs a takeover from before the oldest base. But its former owner
+ * may return late, so a few always stay. */
+static struct cl_takeover *
+add_takeover(struct cl_archive *ar)
+{
+	struct cl_ownership *o = &ar->head.ownership;
+	struct cl_takeover *all =
+	    NEW_N(ar->arena, struct cl_takeover, o->n + 1);
+	uint32_t n = 0;
+
+	for (uint32_t i = 0; i < o->n; i++)
+		if (o->n - i <= TAKEOVERS_KEPT || !ar->head.n ||
+		    o->takeovers[i].resumed >= ar->head.chains[0].from)
+			all[n++] = o->takeovers[i];
+	o->takeovers = all;
+	o->n = n + 1;
+	return &all[n];
+}
+
+static void
+mark_broken(struct cl_archive *ar, struct cl_takeover *t, cl_stamp has)
+{
+	t->breaks = true;
+	t->end = has;
+	t->resumed = cl_stamp_max(end_of(&ar->head), has) + 1;
+}
+
+struct err *
+cl_archive_take_over(struct cl_archive *ar, struct arena *a,
+    const uint8_t cluster[16], uint64_t writer, cl_stamp has)
+{
+	struct cl_head *h = &ar->head;
+	struct cl_takeover next = {.end = end_of(h)};
+
+	if (h->ownership.n == CL_TAKEOVERS_MAX)
+		return err_hint(
+		    ERR(a, ERRCODE_PROGRAM_LIMIT_EXCEEDED,
+			"archive \"%s\" has had %u owners",
+			filestore_path(ar->store), CL_TAKEOVERS_MAX),
+		    "Begin a new archive in another directory.");
+	memcpy(next.from, cl_archive_owner(ar), sizeof next.from);
+	memcpy(next.to, cluster, sizeof next.to);
+	/* Only the newest chain can grow. One that has just begun may end
+	 * before its predecessor, and its old owner will not extend it. */
+	while (newest(ar) && newest(ar)->until < next.end &&
+	       !mutate("takeover_keeps_short_chain"))
+		h->n--;
+	if (has)
+		mark_broken(ar, &next, has);
+	if (h->ownership.released)
+		h->ownership.writes_until = 0;
+	h->ownership.released = false;
+	*add_takeover(ar) = next;
+	return cl_archive_claim(ar, a, writer);
+}
+
+struct err *
+cl_archive_break(
+    struct cl_archive *ar, struct arena *a, uint64_t writer, cl_stamp has)
+{
+	struct cl_takeover *t = cl_ownership_last(&ar->head.ownership);
+
+	ASSERT(t && !t->resumed && has);
+	mark_broken(ar, t, has);
+	return cl_archive_claim(ar, a, writer);
+}
+
+struct err *
+cl_archive_release(struct cl_archive *ar, struct arena *a, uint64_t writer)
+{
+	ar->head.ownership.released = true;
+	return cl_archive_claim(ar, a, writer);
+}
+
+void
+cl_archive_limit_lag(struct cl_archive *ar, cl_stamp lag)
+{
+	ar->max_lag = lag;
+}
+
+void
+cl_segment_resume(struct cl_segment *s)
+{
+	s->resumes = true;
+}
+
+/* A limit that nodes may know is never lowered. */
+static void
+extend_writes(struct cl_archive *ar, cl_stamp end)
+{
+	cl_stamp *until = &ar->head.ownership.writes_until;
+
+	if (ar->max_lag)
+		*until = cl_stamp_max(*until, end + ar->max_lag);
+	else if (*until < end)
+		*until = 0;
 }
 
 /* ---- bases ---- */
@@ -515,6 +657,9 @@ cl_segment_finish(struct cl_segment *s, struct arena *a, cl_stamp exact_from,
 		chain->chain_stored += s->file.size;
 	}
 	chain->until = t->to;
+	extend_writes(ar, t->to);
+	if (s->resumes)
+		cl_ownership_last(&ar->head.ownership)->resumed = t->to;
 	cl_omissions_copy(&chain->omitted, ar->arena, &s->omitted);
 	/* HEAD may name the segment even if writing HEAD fails. */
 	s->keep = true;

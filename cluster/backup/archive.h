@@ -12,6 +12,7 @@
 #define CLUSTER_BACKUP_ARCHIVE_H
 
 #include "cluster/backup/backup.h"
+#include "cluster/backup/owner.h"
 
 struct cl_archive;
 struct cl_segment;
@@ -41,6 +42,32 @@ bool cl_archive_has_writers_lock(const struct cl_archive *ar);
  * writers. Converts HEAD to format 2. */
 struct err *cl_archive_claim(
     struct cl_archive *ar, struct arena *a, uint64_t writer);
+
+/* ---- owners; these need CL_FEATURE_STANDBY ---- */
+
+/* These three do not block. The results are valid until the archive changes. */
+const struct cl_ownership *cl_archive_ownership(const struct cl_archive *ar);
+const uint8_t *cl_archive_owner(const struct cl_archive *ar);
+/* Whether the newest chain must not grow, because a takeover has broken it. */
+bool cl_archive_is_closed(const struct cl_archive *ar);
+/* As cl_archive_claim, and makes that cluster the owner. It will go on from the
+ * state at `has`. 0 stands for the archive's end, and the next segment must
+ * then be that of cl_segment_resume. */
+struct err *cl_archive_take_over(struct cl_archive *ar, struct arena *a,
+    const uint8_t cluster[16], uint64_t writer, cl_stamp has);
+/* As cl_archive_claim, and turns the unfinished takeover into one that goes on
+ * from the state at `has`. */
+struct err *cl_archive_break(
+    struct cl_archive *ar, struct arena *a, uint64_t writer, cl_stamp has);
+/* As cl_archive_claim, and declares that the owner writes no more. */
+struct err *cl_archive_release(
+    struct cl_archive *ar, struct arena *a, uint64_t writer);
+/* From now on each segment raises `writes_until` to so much above its end. 0
+ * lets it lapse. Does not block. */
+void cl_archive_limit_lag(struct cl_archive *ar, cl_stamp lag);
+/* Marks the segment as the one with the new owner's catalog. Does not block. */
+void cl_segment_resume(struct cl_segment *s);
+
 /* The caller frees an open base or segment first. */
 void cl_archive_free(struct cl_archive *ar);
 /* Does not block. */

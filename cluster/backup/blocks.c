@@ -389,14 +389,12 @@ find_segment(struct cl_rows_reader *r, uint64_t number)
 	return read_ends(r);
 }
 
-struct err *
-cl_rows_open_segment(
-    struct cl_rows_reader *r, const struct cl_chain *chain, bool next)
+/* `before` is the trailer of the previous segment, or NULL if it is unknown. */
+static struct err *
+open_segment(struct cl_rows_reader *r, const struct cl_chain *chain,
+    uint64_t number, const struct cl_trailer *before)
 {
 	const struct cl_trailer *t = &r->trailer;
-	uint64_t number = next ? t->number + 1 : 1;
-	uint64_t previous = next ? t->checksum : chain->manifest;
-	cl_stamp start = next ? t->to : chain->from;
 	struct err *e;
 
 	if (!r->chain || r->chain->base != chain->base)
@@ -418,8 +416,9 @@ cl_rows_open_segment(
 		return cl_file_damaged(
 		    &r->file, arena_printf(r->file.arena,
 				  "it holds segment %" PRIu64, t->number));
-	if (t->previous != previous || t->from < start || t->to <= t->from ||
-	    t->exact_from > t->to)
+	if ((before &&
+		(t->previous != before->checksum || t->from < before->to)) ||
+	    t->to <= t->from || t->exact_from > t->to)
 		return cl_file_damaged(
 		    &r->file, "it does not continue the previous file");
 	if (t->to > chain->until ||
@@ -427,6 +426,24 @@ cl_rows_open_segment(
 		return cl_file_damaged(
 		    &r->file, "it is not the segment that HEAD names");
 	return NULL;
+}
+
+struct err *
+cl_rows_open_segment(
+    struct cl_rows_reader *r, const struct cl_chain *chain, bool next)
+{
+	const struct cl_trailer base = {
+	    .checksum = chain->manifest, .to = chain->from};
+	const struct cl_trailer before = next ? r->trailer : base;
+
+	return open_segment(r, chain, before.number + 1, &before);
+}
+
+struct err *
+cl_rows_seek_segment(
+    struct cl_rows_reader *r, const struct cl_chain *chain, uint64_t number)
+{
+	return open_segment(r, chain, number, NULL);
 }
 
 static struct err *

@@ -76,6 +76,9 @@ struct err *cl_rows_check_listed(
  * checks its ends against the chain. */
 struct err *cl_rows_open_segment(
     struct cl_rows_reader *r, const struct cl_chain *chain, bool next);
+/* The same for any segment, without a check against its predecessor. */
+struct err *cl_rows_seek_segment(
+    struct cl_rows_reader *r, const struct cl_chain *chain, uint64_t number);
 /* Gives views that are valid until the next call. At the end key->len is 0. */
 struct err *cl_rows_read(
     struct cl_rows_reader *r, struct str *key, struct str *value);

@@ -36,6 +36,7 @@ struct cl_cut {
 	bool unmerged;     /* it has no notes */
 	bool only_catalog;
 	struct cl_omissions omitted;
+	cl_stamp catalog_from; /* older rows are of another site's catalog */
 
 	struct arena *table; /* of `notes` */
 	struct note *notes;  /* open addressing */
@@ -178,10 +179,12 @@ note_segments(struct cl_cut *c)
 }
 
 static struct err *
-open_chain(struct filestore *s, struct arena *a, const struct cl_chain *chain,
-    cl_stamp until, enum mode mode, struct cl_cut **out)
+open_chain(struct filestore *s, struct arena *a, const struct cl_head *h,
+    const struct cl_chain *chain, cl_stamp until, enum mode mode,
+    struct cl_cut **out)
 {
 	struct cl_cut *c = NEW(a, struct cl_cut);
+	cl_stamp resumed = cl_ownership_catalog_from(&h->ownership, until);
 
 	c->omitted = cl_omissions_at(&chain->omitted, a, until);
 	if (c->omitted.n && mode == WHOLE)
@@ -191,6 +194,7 @@ open_chain(struct filestore *s, struct arena *a, const struct cl_chain *chain,
 		    "Choose another time or backup, or use --restore-partial "
 		    "to leave the missing tables empty.");
 	c->unmerged = mode == UNMERGED;
+	c->catalog_from = resumed > chain->from ? resumed : 0;
 	c->arena = a;
 	c->chain = *chain;
 	buf_init(&c->catalog, a);
@@ -249,7 +253,7 @@ open_at(struct filestore *s, struct arena *a, const struct cl_head *h,
 		if (until < chain->from || until > chain->until ||
 		    whole != (i > h->n))
 			continue;
-		e = open_chain(s, a, chain, until, mode, out);
+		e = open_chain(s, a, h, chain, until, mode, out);
 		if (!e)
 			return NULL;
 		first = first ? first : e;
@@ -390,9 +394,16 @@ open_next(struct cl_cut *c)
 	return NULL;
 }
 
-/* Gives the next row or version of any phase. */
+static bool
+is_void(const struct cl_cut *c, struct str key, struct str value)
+{
+	return c->catalog_from && cl_key_is_catalog(key) &&
+	       head_of(value).stamp < c->catalog_from &&
+	       !mutate("restore_mixes_sites");
+}
+
 static struct err *
-next_candidate(struct cl_cut *c, struct str *key, struct str *value)
+next_stored(struct cl_cut *c, struct str *key, struct str *value)
 {
 	for (*key = STR_NONE; !key->len && c->phase != DONE;)
 		if (c->file_open) {
@@ -408,6 +419,16 @@ next_candidate(struct cl_cut *c, struct str *key, struct str *value)
 		} else {
 			c->phase++;
 		}
+	return NULL;
+}
+
+/* Gives the next row or version of any phase. */
+static struct err *
+next_candidate(struct cl_cut *c, struct str *key, struct str *value)
+{
+	do
+		TRY(next_stored(c, key, value));
+	while (key->len && is_void(c, *key, *value));
 	return NULL;
 }
 

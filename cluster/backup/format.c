@@ -499,6 +499,8 @@ cl_manifest_read(
 uint16_t
 cl_head_format(const struct cl_head *h)
 {
+	if (cl_ownership_is_used(&h->ownership))
+		return 4;
 	for (uint32_t i = 0; i < h->n; i++)
 		if (h->chains[i].omitted.n)
 			return 3;
@@ -520,6 +522,8 @@ cl_head_encode(struct arena *a, const struct cl_head *h)
 		buf_le32(&b, h->last_base);
 		buf_u8(&b, h->locked);
 	}
+	if (format > 3)
+		cl_ownership_put(&b, &h->ownership);
 	buf_put(&b, h->cluster, sizeof h->cluster);
 	buf_le32(&b, h->n);
 	for (uint32_t i = 0; i < h->n; i++) {
@@ -556,6 +560,8 @@ get_head(struct cur *c, struct arena *a, unsigned format, struct cl_head *h)
 {
 	struct cl_chain before = {0};
 
+	if (format > 3)
+		h->ownership = cl_ownership_get(c, a);
 	cl_small_cluster(c, h->cluster);
 	h->n = cur_le32(c);
 	if (h->n > CL_BASES_MAX || h->n > c->left)

@@ -4,12 +4,14 @@
 
 #include "base/buf.h"
 #include "cluster/backup/backup.h"
+#include "cluster/backup/owner.h"
 #include "cluster/backup/piece.h"
 
 /* Formats 2 and 3 add fields to manifests and HEAD. A file has the lowest
  * format that can hold it. Releases that know no omissions refuse format 3.
- * From CL_FEATURE_BACKUP_PIECES on, every manifest has format 4. */
-#define CL_HEAD_FORMAT     3u
+ * From CL_FEATURE_BACKUP_PIECES on, every manifest has format 4. Format 4 of
+ * HEAD adds the owners. */
+#define CL_HEAD_FORMAT     4u
 #define CL_MANIFEST_FORMAT 4u
 #define CL_FILE_MAGIC      8u
 #define CL_FILE_HEADER     12u
@@ -38,7 +40,8 @@ enum cl_file_kind { /* numbers are on disk */
 	CL_FILE_SEGMENT = 5,
 	CL_FILE_SCHEDULE = 6,
 	CL_FILE_PACK = 7,
-	CL_FILE_PROGRESS = 8
+	CL_FILE_PROGRESS = 8,
+	CL_FILE_STANDBY = 9
 };
 
 /* The end of a file of rows. The fields from `base` to `exact_from` are zero
@@ -91,6 +94,7 @@ struct cl_head {
 	uint64_t writer;
 	uint32_t last_base; /* the highest number that a writer has reserved */
 	bool locked;        /* the writer holds the store's lock */
+	struct cl_ownership ownership;
 
 	struct str bytes; /* of the file */
 };

@@ -8,6 +8,8 @@
 #include "cluster/backup/format_int.h"
 #include "cluster/backup/progress.h"
 #include "cluster/backup/reader.h"
+#include "cluster/backup/standbys.h"
+#include "cluster/backup/tail.h"
 #include "cluster/catalog.h"
 #include "cluster/feature.h"
 #include "cluster/row.h"
@@ -1073,9 +1075,9 @@ a_newer_format_is_refused(void)
 	cl_archive_free(small_archive(10));
 	head = content_of("HEAD");
 	copy = arena_cstr(a, head);
-	copy[8] = 4;
+	copy[8] = 5;
 	OK(filestore_replace(store, a, "HEAD", str_of(copy, head.len)));
-	CHECK(says(verify(), "0A000", "dir/HEAD\" has format 4"));
+	CHECK(says(verify(), "0A000", "dir/HEAD\" has format 5"));
 }
 
 /* ---- golden vectors ---- */
@@ -1128,6 +1130,7 @@ format_1_stays_readable(void)
 	CHECK(str_eq(rows[1], row_of(20, STR("s"))));
 }
 
+#include "cluster/t/backup_owners.inc"
 #include "cluster/t/backup_pieces.inc"
 
 CU_MAIN("backup",
@@ -1177,6 +1180,11 @@ CU_MAIN("backup",
     {"format_4_and_packs_stay_readable", format_4_and_packs_stay_readable},
     {"a_successor_fences_the_writer_of_a_backup",
 	a_successor_fences_the_writer_of_a_backup},
+    {"a_follower_stops_at_gaps_and_omissions",
+	a_follower_stops_at_gaps_and_omissions},
+    {"a_new_owner_continues_the_chain_with_its_catalog",
+	a_new_owner_continues_the_chain_with_its_catalog},
+    {"owners_and_reports_are_stable", owners_and_reports_are_stable},
     {"format_3_is_stable", format_3_is_stable},
     {"level_9_formats_are_stable", level_9_formats_are_stable},
     {"each_changed_or_missing_byte_is_refused_by_name",

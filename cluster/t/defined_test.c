@@ -295,6 +295,21 @@ static const struct sample {
     {{.kind = CL_TABLE,
 	 .u.table = {.name = STR("t"), .next_column = 1, .load_key = 3}},
 	"81 00 00 00 0174 00 00 00 00 00 00 00 01  d902 00 03  00"},
+    {{.kind = CL_TABLE,
+	 .u.table = {.name = STR("t"), .next_column = 1, .origin = 3}},
+	"81 00 00 00 0174 00 00 00 00 00 00 00 01  da02 00 03  00"},
+    {{.kind = CL_CLUSTER,
+	 .u.cluster = {.level = 12,
+	     .slots = 1,
+	     .replication = 1,
+	     .site = {CL_SITE_PROMOTING, 2, 3, 4, 5, true, true, true, 6, 7,
+		 STR("w"), STR("0123456789abcdef"), .moves = STR("\0\0\0\1"),
+		 .outcome = STR("55000x")}}},
+	"81 00 00 00 00000000000000000000000000 01 01 0c  dc02 00 03  "
+	"dd02 00 02  de02 00 06  df02 00 08  e002 00 0a  e102 00  e202 00  "
+	"e302 00  e402 00 06  e502 00 07  e602 00 0177  e702 00 "
+	"1030313233343536373839616263646566  e902 00 0400000001  ea02 00 "
+	"06353530303078  00"},
 };
 #define N_SAMPLES (sizeof samples / sizeof *samples)
 
@@ -335,6 +350,9 @@ level_of(const struct cl_object *o)
 		return CL_FEATURE_EXACT_TYPES;
 	if (o->kind == CL_TABLE && o->u.table.partitioning.detach_pending)
 		return CL_FEATURE_PENDING_DETACH;
+	if ((o->kind == CL_TABLE && o->u.table.origin) ||
+	    (o->kind == CL_CLUSTER && o->u.cluster.site.era))
+		return CL_FEATURE_STANDBY;
 	if (o->kind == CL_TABLE && o->u.table.load_key)
 		return CL_FEATURE_LOAD_KEYS;
 	if (o->kind == CL_TABLE && o->u.table.unverified)

@@ -701,8 +701,11 @@ static const struct sample {
 	"0900000000000000 0000000000000000 0000000000000000 "
 	"0000000000000000 0000000000000000 0500000000000000 "
 	"01 0800000000000000"},
-    {CL_MSG_HOLD, &(const struct cl_history_hold){1, 2, 3, 1, {"n", 1}},
+    {CL_MSG_HOLD, &(const struct cl_history_hold){1, 2, 3, 1, {"n", 1}, 0},
 	"0100000000000000 0200000000000000 0300000000000000 01 016e"},
+    {CL_MSG_HOLD, &(const struct cl_history_hold){1, 2, 3, 1, {"n", 1}, 4},
+	"0100000000000000 0200000000000000 0300000000000000 01 016e "
+	"0400000000000000"},
     {CL_MSG_REMNANTS_GET, &(const struct cl_remnants_get){1}, "01000000"},
     {CL_MSG_REMNANTS,
 	&(const struct cl_remnants){

@@ -237,6 +237,19 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The archive of {{ $labels.instance }} lacks more than the last ten minutes of commits."
+      - alert: SkaidbStandbyBehind
+        expr: >-
+          max by (job) (time() - (skaidb_gateway_standby_replay_timestamp_seconds > 0)) > 300
+          or max by (job) (skaidb_gateway_standby_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A standby lacks more than the last five minutes of commits."
+      - alert: SkaidbClusterDisplaced
+        expr: max by (job) (skaidb_gateway_cluster_displaced) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster is read-only, because another one has been promoted."
       - alert: SkaidbBackupOverdue
         expr: time() - (skaidb_gateway_backup_due_timestamp_seconds > 0) > 6 * 3600
         for: 15m

@@ -359,6 +359,32 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'skaidb_gateway_standby_replay_timestamp_seconds{job="stuck",instance="a"}', values: '60x20'}
+      - {series: 'skaidb_gateway_standby_replay_timestamp_seconds{job="good",instance="a"}', values: '0+60x20'}
+      - {series: 'skaidb_gateway_standby_replay_timestamp_seconds{job="primary",instance="a"}', values: '0x20'}
+      - {series: 'skaidb_gateway_standby_lag_seconds{job="primary",instance="a"}', values: '0+60x20'}
+      - {series: 'skaidb_gateway_standby_lag_seconds{job="good",instance="a"}', values: '0x20'}
+      - {series: 'skaidb_gateway_cluster_displaced{job="old",instance="a"}', values: '1x20'}
+      - {series: 'skaidb_gateway_cluster_displaced{job="good",instance="a"}', values: '0x20'}
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: SkaidbStandbyBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: stuck}
+            exp_annotations:
+              summary: "A standby lacks more than the last five minutes of commits."
+          - exp_labels: {severity: warning, job: primary}
+            exp_annotations:
+              summary: "A standby lacks more than the last five minutes of commits."
+      - eval_time: 20m
+        alertname: SkaidbClusterDisplaced
+        exp_alerts:
+          - exp_labels: {severity: critical, job: old}
+            exp_annotations:
+              summary: "The cluster is read-only, because another one has been promoted."
+
+  - interval: 1m
+    input_series:
       - {series: 'skaidb_gateway_backup_due_timestamp_seconds{job="skaidb-gateway",instance="bad"}', values: '600x420'}
       - {series: 'skaidb_gateway_backup_due_timestamp_seconds{job="skaidb-gateway",instance="never"}', values: '1x420'}
       - {series: 'skaidb_gateway_backup_due_timestamp_seconds{job="skaidb-gateway",instance="running"}', values: '20000x420'}

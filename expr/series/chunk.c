@@ -275,6 +275,28 @@ ex_chunk_head(struct str row, struct ex_chunk_head *out)
 	return read_head(row, &c, out);
 }
 
+struct str
+ex_chunk_with_own_stamp(struct arena *a, struct str row)
+{
+	struct ex_chunk_head head;
+	struct buf value, out;
+	struct cur rest;
+
+	if (!read_head(row, &rest, &head))
+		return STR_NONE;
+	buf_init(&value, a);
+	buf_u8(&value, FORMAT);
+	buf_varint(&value, head.count);
+	buf_varint(&value, head.stamp);
+	buf_le64(&value, (uint64_t)head.first);
+	buf_varint(&value, (uint64_t)head.last - (uint64_t)head.first);
+	buf_put(&value, rest.p, rest.left);
+	buf_init(&out, a);
+	buf_put(&out, row.p, CL_ROW_HEADER);
+	cl_row_col(&out, EX_CHUNK_COLUMN, CL_TAG_BYTEA, buf_view(&value));
+	return buf_view(&out);
+}
+
 /* What a chunk's remaining columns may take. */
 struct budget {
 	size_t values, bytes;

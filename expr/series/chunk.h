@@ -62,6 +62,10 @@ struct ex_chunk {
 	uint32_t n_columns;
 };
 
+/* Returns a copy of a chunk's row whose samples keep their stamp if the row
+ * gets another one. It is empty if `row` is no chunk. */
+struct str ex_chunk_with_own_stamp(struct arena *a, struct str row);
+
 /* These two are safe on any bytes, and return false if `row` is no chunk. */
 bool ex_chunk_head(struct str row, struct ex_chunk_head *out);
 /* Leaves out the columns whose bit is clear in `wanted`, unless that is NULL.

@@ -7,6 +7,7 @@
 #include "base/metrics.h"
 #include "cluster/redundancy.h"
 #include "cluster/roles.h"
+#include "cluster/site.h"
 #include "gateway/kv/holds.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/system/skaidb/backup_status.h"
@@ -183,22 +184,37 @@ warn_of_jobs(struct gw_admin_call *c, const char *code, const char *subject,
 static void
 warn_of_backups(struct gw_admin_call *c, const json_t *members)
 {
-	struct backup_health archive = {0}, schedule = {0};
+	struct backup_health archive = {0}, schedule = {0}, standby = {0};
 	struct gw_worker *w = c->host->worker;
+	uint32_t role = cl_site_of(gw_catalog_now(w->catalog))->role;
 	struct cl_holds all = {.n_holds = 0};
+	bool listed = gw_snapshots_possible(w) &&
+		      gw_holds_list_within(w, c->arena, wait_us(members), &all);
 
-	if (gw_snapshots_possible(w))
-		(void)gw_holds_list_within(w, c->arena, wait_us(members), &all);
 	for (uint32_t i = 0; i < all.n_holds; i++) {
 		struct gw_backup_status s;
 
 		if (gw_backup_status_decode(all.holds[i].note, &s) &&
 		    (s.archive || s.schedule.len))
-			note_job(s.schedule.len ? &schedule : &archive, &s,
-			    gw_backup_is_silent(&s, all.holds[i].age_us));
+			note_job(s.schedule.len   ? &schedule
+				 : s.activity.len ? &standby
+						  : &archive,
+			    &s, gw_backup_is_silent(&s, all.holds[i].age_us));
 	}
 	warn_of_jobs(c, "archive_failing", "The archive", &archive);
 	warn_of_jobs(c, "backup_failing", "The scheduled backup", &schedule);
+	if (standby.failing ||
+	    (role == CL_SITE_STANDBY && listed && !standby.alive))
+		warn(c, "standby_failing",
+		    "This standby does not apply the archive.",
+		    "A gateway needs the setting archive. The view "
+		    "skaidb.backups shows its error.");
+	if (role == CL_SITE_DISPLACED)
+		warn(c, "displaced",
+		    "This cluster is read-only, because another one has been "
+		    "promoted.",
+		    "ALTER CLUSTER REJOIN ACCEPT DATA LOSS makes it a "
+		    "standby.");
 }
 
 static bool

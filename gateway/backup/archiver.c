@@ -8,9 +8,12 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/backup/reader.h"
+#include "cluster/identity.h"
 #include "cluster/loss.h"
 #include "cluster/object_ids.h"
+#include "cluster/site.h"
 #include "gateway/backup/base.h"
+#include "gateway/backup/followers.h"
 #include "gateway/backup/segment.h"
 #include "gateway/kv/expiry.h"
 #include "gateway/kv/snapshot.h"
@@ -71,6 +74,9 @@ struct gw_archiver {
 	cl_stamp stuck_at;
 	cl_stamp reaches_from; /* what the writer omits; 0: it does not */
 	unsigned doublings;    /* of OUTREACH */
+	bool has_lost;         /* another cluster owns the archive */
+	bool woken;
+	struct gw_followers followers;
 
 	struct fiber *fiber;
 	struct cond wake;
@@ -101,6 +107,18 @@ claim_files(void *arg, struct arena *a)
 	return cl_archive_claim(ar->archive, a, ar->own_id);
 }
 
+/* The catalog says that the cluster has none of what the archive may have after
+ * its position. */
+static struct err *
+take_files_over(void *arg, struct arena *a)
+{
+	struct gw_archiver *ar = arg;
+	const struct cl_cluster *c = cl_catalog_cluster(ar->stmt.catalog);
+
+	return cl_archive_take_over(ar->archive, a, c->id, ar->own_id,
+	    cl_stamp_max((cl_stamp)c->site.position, 1));
+}
+
 static struct err *
 find_unfinished_base(void *arg, struct arena *a)
 {
@@ -108,6 +126,10 @@ find_unfinished_base(void *arg, struct arena *a)
 
 	ar->unfinished = cl_backup_unfinished(
 	    ar->store, a, cl_archive_begun_base(ar->archive));
+	/* That is another cluster's work. */
+	if (ar->unfinished.source.stamp <
+	    (cl_stamp)cl_site_of(ar->stmt.catalog)->boundary)
+		ar->unfinished = (struct cl_unfinished){0};
 	return NULL;
 }
 
@@ -211,6 +233,7 @@ publish_end(struct gw_archiver *ar)
 	if (whole > j->status.as_of)
 		j->status.as_of = whole;
 	j->lasts_us = CL_ARCHIVE_LEASE_US;
+	j->writes_until = cl_archive_ownership(ar->archive)->writes_until;
 	j->status.bytes = at.base_stored + at.chain_stored;
 	set_metric(ar);
 	gw_job_replace_hold(
@@ -252,6 +275,51 @@ outreaches_writer(struct gw_archiver *ar, struct arena *a)
 		   ar->reaches_from + (OUTREACH << ar->doublings);
 }
 
+/* A cluster that was promoted without its archive takes that over as soon as it
+ * can, unless another one has since. An empty store is open to any primary. */
+static bool
+may_take_over(const struct gw_archiver *ar, const struct cl_cluster *c)
+{
+	const struct cl_ownership *o = cl_archive_ownership(ar->archive);
+	const struct cl_takeover *t = cl_ownership_last(o);
+
+	if (c->site.role != CL_SITE_PRIMARY)
+		return false;
+	if (!cl_archive_state(ar->archive).base && !cl_ownership_is_used(o))
+		return true;
+	return c->site.promoted_at &&
+	       (!t || (t->resumed ? t->resumed <= (cl_stamp)c->site.promoted_at
+				  : memcmp(t->to, c->id, sizeof c->id) == 0));
+}
+
+/* 55000: the cluster is no longer the archive's owner. */
+static struct err *
+check_owner(struct gw_archiver *ar, struct arena *a)
+{
+	const struct cl_cluster *c = cl_catalog_cluster(ar->stmt.catalog);
+	const struct cl_ownership *o = cl_archive_ownership(ar->archive);
+	const uint8_t *owner = cl_archive_owner(ar->archive);
+	bool is_own = memcmp(owner, c->id, sizeof c->id) == 0;
+
+	if ((is_own && !o->released &&
+		(!o->n || cl_ownership_last(o)->resumed)) ||
+	    mutate("archive_owner_ignored"))
+		return NULL;
+	if (!gw_catalog_confirm(ar->worker->catalog, ar->stmt.deadline_us))
+		return gw_stmt_unreached(
+		    &ar->stmt, a, "The catalog leader did not answer.");
+	if (c->site.role != CL_SITE_PRIMARY ||
+	    cl_site_of(gw_catalog_now(ar->worker->catalog))->era != c->site.era)
+		return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		    "the cluster's role has changed");
+	if (may_take_over(ar, c))
+		return gw_job_offload(ar->job, a, take_files_over, ar);
+	ar->has_lost = true;
+	return ERR(a, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+	    "archive \"%s\" now belongs to cluster %s",
+	    filestore_path(ar->store), cl_cluster_id_text(a, owner));
+}
+
 /* The new hold is in place before the predecessor can learn that it has been
  * replaced, so the nodes keep the versions after the archive's end throughout.
  */
@@ -277,6 +345,7 @@ claim(struct gw_archiver *ar, struct arena *a)
 		/* That writer has replaced HEAD in the meantime. */
 		gw_job_call(ar->job, close_files, ar);
 		TRY(gw_job_offload(ar->job, a, open_files, ar));
+		TRY(check_owner(ar, a));
 		if (cl_archive_writer(ar->archive) != before ||
 		    (ar->base_at && cl_archive_begun_base(ar->archive) !=
 					ar->unfinished.base))
@@ -309,18 +378,21 @@ needs_claim(const struct gw_archiver *ar)
 static struct err *
 open_archive(struct gw_archiver *ar, struct arena *a)
 {
-	memcpy(ar->cluster, cl_catalog_cluster(ar->stmt.catalog)->id,
+	memcpy(ar->cluster,
+	    cl_site_archive_id(cl_catalog_cluster(ar->stmt.catalog)),
 	    sizeof ar->cluster);
 	if (filestore_is_remote(filestore_path(ar->store)) ||
 	    filestore_is_encrypted(ar->store))
 		TRY(gw_need(ar->worker, a, GW_NEED_REMOTE_ARCHIVE));
 	TRY(gw_job_offload(ar->job, a, open_files, ar));
+	TRY(check_owner(ar, a));
 	notice_progress(ar);
 	if (needs_claim(ar))
 		TRY(claim(ar, a));
 	ar->is_writer = true;
-	ar->chain_lost = false;
+	ar->chain_lost = cl_archive_is_closed(ar->archive);
 	ar->passes = 0;
+	ar->followers.due = 0;
 	if (ar->job->status.state == GW_BACKUP_STANDBY ||
 	    (!ar->failing_us && cl_archive_state(ar->archive).base))
 		ar->job->status.state = GW_BACKUP_ARCHIVING;
@@ -550,6 +622,7 @@ prune(struct gw_archiver *ar, struct arena *a)
 		return NULL;
 	ar->keep_from = cl_stamp_of_us(
 	    gw_expired_before(ar->worker, a, end_us, ar->conf.retention_us));
+	ar->keep_from = cl_stamp_min(ar->keep_from, ar->followers.needs_from);
 	return gw_job_offload(ar->job, a, prune_files, ar);
 }
 
@@ -591,7 +664,11 @@ run_pass(struct gw_archiver *ar, struct arena *a)
 		TRY(open_archive(ar, a));
 	else if (needs_claim(ar))
 		TRY(claim(ar, a));
+	cl_archive_limit_lag(ar->archive,
+	    CL_STAMP_OF_MS(cl_site_of(ar->stmt.catalog)->max_lag_ms));
 	TRY(check_chain(ar, a));
+	gw_followers_refresh(&ar->followers, ar->job, a, ar->store,
+	    cl_archive_state(ar->archive).until);
 	/* First, since it may make room on a full disk. */
 	TRY(prune(ar, a));
 	TRY(extend(ar, a));
@@ -599,7 +676,8 @@ run_pass(struct gw_archiver *ar, struct arena *a)
 	if (ar->chain_lost)
 		TRY(take_target(ar, a));
 	if (!has_chain(ar) ||
-	    ((ar->base_at || wants_base(ar)) && !ar->stopping))
+	    ((ar->base_at || wants_base(ar)) && !ar->stopping &&
+		cl_site_of(ar->stmt.catalog)->role == CL_SITE_PRIMARY))
 		return write_base(ar, a);
 	pack(ar, a);
 	return NULL;
@@ -645,6 +723,7 @@ stand_by(struct gw_archiver *ar)
 	j->lasts_us = STANDBY_US;
 	j->held = j->status.as_of = 0;
 	j->status.rows = j->status.bytes = 0;
+	gw_followers_forget(&ar->followers, j);
 	j->status.state = GW_BACKUP_STANDBY;
 	gw_job_set_error(j, NULL);
 	if (!ar->stuck_us)
@@ -687,16 +766,46 @@ failed(struct gw_archiver *ar, const struct err *e)
 		j->held = 0;
 }
 
+/* Another cluster writes the archive. The hold of a displaced one stays, until
+ * the standby's fiber has one for certain. */
+static void
+rest(struct gw_archiver *ar, uint32_t role)
+{
+	cl_stamp held = ar->job->held;
+
+	ar->job->status.writing = false;
+	if (ar->archive)
+		gw_job_call(ar->job, close_files, ar);
+	ar->stuck_us = 0;
+	ar->job->writes_until = 0;
+	stand_by(ar);
+	if (cl_role_is_displaced(role) && held) {
+		ar->job->held = held;
+		ar->job->lasts_us = CL_ARCHIVE_LEASE_US;
+	}
+	remember_catalog(ar, &(struct gw_copy){.until = 0});
+}
+
 static void
 pass(struct gw_archiver *ar)
 {
 	struct arena *a = arena_new(ar->arena, "archive pass");
+	uint32_t role;
 	struct err *e;
 
 	gw_job_begin_pass(ar->job, a, &ar->ops);
+	role = cl_site_of(ar->stmt.catalog)->role;
+	ar->woken = false;
+	if (role != CL_SITE_PRIMARY && role != CL_SITE_DEMOTING) {
+		ar->has_lost = false;
+		rest(ar, role);
+		arena_free(a);
+		return;
+	}
 	e = run_pass(ar, a);
 	ar->unfinished = (struct cl_unfinished){0};
 	ar->base_at = 0;
+	ar->has_lost &= e != NULL;
 	if (!e)
 		passed(ar, a);
 	else if (!err_is(e, ERRCODE_OBJECT_IN_USE))
@@ -730,7 +839,7 @@ run_passes(struct gw_archiver *ar)
 		if (ar->failing_us)
 			begun_us = world_mono_us(ar->world);
 		while (
-		    !ar->stopping &&
+		    !ar->stopping && !ar->woken &&
 		    cond_wait(&ar->wake, begun_us + ar->pause_us) == WAKE_EVENT)
 			;
 	}
@@ -806,6 +915,20 @@ gw_archiver_stop(struct gw_archiver *ar, uint64_t timeout_us,
 	cond_broadcast(&ar->wake);
 	timer_set(ar->world, &ar->give_up,
 	    world_mono_us(ar->world) + timeout_us, give_up_ev, ar);
+}
+
+void
+gw_archiver_wake(struct gw_archiver *ar)
+{
+	ar->woken = true;
+	ar->has_lost = false;
+	cond_broadcast(&ar->wake);
+}
+
+bool
+gw_archiver_has_lost(const struct gw_archiver *ar)
+{
+	return ar->has_lost;
 }
 
 cl_stamp

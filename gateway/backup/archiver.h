@@ -28,6 +28,10 @@ struct gw_archiver *gw_archiver_start(struct gw_worker *w,
  * step of the loop. The worker must run until then. */
 void gw_archiver_stop(struct gw_archiver *ar, uint64_t timeout_us,
     void (*stopped)(void *arg), void *arg);
+/* Starts the next pass now, because the cluster's role has changed. */
+void gw_archiver_wake(struct gw_archiver *ar);
+/* Whether its last pass has found another cluster as the archive's owner. */
+bool gw_archiver_has_lost(const struct gw_archiver *ar);
 /* Returns the stamp up to which the archive is known to be complete, or 0. */
 cl_stamp gw_archiver_until(const struct gw_archiver *ar);
 

@@ -7,6 +7,7 @@
 #include "cluster/backup/progress.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/feature.h"
+#include "cluster/site.h"
 #include "gateway/backup/pace.h"
 #include "gateway/backup/pages.h"
 #include "gateway/system/skaidb/counts.h"
@@ -432,7 +433,9 @@ write_base(struct base *b, struct arena *a, struct gw_copy *copy)
 		return err_detail(
 		    ERR(a, ERRCODE_SNAPSHOT_TOO_OLD, "snapshot too old"),
 		    "The cluster did not exist at that time.");
-	memcpy(b->source.cluster, cluster->id, sizeof b->source.cluster);
+	memcpy(b->source.cluster,
+	    b->to.archive ? cl_site_archive_id(cluster) : cluster->id,
+	    sizeof b->source.cluster);
 	b->source.level = cluster->level;
 	b->source.stamp = copy->until;
 	if ((b->to.database || b->to.parent) &&

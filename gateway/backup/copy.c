@@ -28,7 +28,8 @@ gw_copy_table_name(struct arena *a, const struct cl_catalog *c, uint32_t id)
 static struct err *
 name_table(const struct gw_copy *c, uint32_t id, struct err *e)
 {
-	const char *name = e ? map_get(c->names, MAP_KEY(&id)) : NULL;
+	const char *name =
+	    e && c->names ? map_get(c->names, MAP_KEY(&id)) : NULL;
 
 	if (e && !name)
 		name = gw_copy_table_name(e->arena, c->catalog, id);

@@ -53,7 +53,8 @@ send_hold(struct gw_job *j, struct arena *a)
 				    .stamp = j->held,
 				    .lasts_us = j->lasts_us,
 				    .keeps_dropped = j->held != 0,
-				    .note = buf_view(&note)});
+				    .note = buf_view(&note),
+				    .writes_until = j->writes_until});
 	if (obsolete)
 		gw_hold_send(
 		    j->worker, &(struct cl_history_hold){.id = obsolete});

@@ -22,8 +22,9 @@ struct gw_job {
 	struct gw_stmt *stmt;
 	struct gw_backup_status status;
 	uint64_t hold_id;
-	cl_stamp held;     /* history above it is kept; 0: none */
-	uint64_t lasts_us; /* of the hold, from each renewal */
+	cl_stamp held;         /* history above it is kept; 0: none */
+	uint64_t lasts_us;     /* of the hold, from each renewal */
+	cl_stamp writes_until; /* as in struct cl_ownership; 0: unknown */
 	/* Writes the hold's note in place of `status`, unless it is NULL. */
 	void (*describe)(void *arg, struct buf *note);
 	void *describe_arg;

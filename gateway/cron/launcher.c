@@ -6,6 +6,7 @@
 #include "base/mutate.h"
 #include "cluster/extension_member.h"
 #include "cluster/roles.h"
+#include "cluster/site.h"
 #include "gateway/cron/run.h"
 #include "gateway/cron/zone.h"
 #include "gateway/schema/ddl.h"
@@ -102,7 +103,7 @@ find_extension(struct launcher *l, struct arena *a, const struct cl_catalog *c)
 
 	l->catalog_version = cl_catalog_version(c);
 	l->database = db ? db->id : 0;
-	l->extension = o && !cl_catalog_is_mirror(c) ? o->id : 0;
+	l->extension = o && !cl_catalog_is_read_only(c) ? o->id : 0;
 	if (!l->extension || is_bundled(c, o)) {
 		l->ignored = 0;
 		return;

@@ -7,6 +7,7 @@
 #include "cluster/entry_table.h"
 #include "cluster/loss.h"
 #include "cluster/object_ids.h"
+#include "cluster/site.h"
 #include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/kv/trace.h"
@@ -111,6 +112,8 @@ proposal_stale(const struct run *r, const struct gw_proposal *p)
 		struct cur id = cur_of(key);
 		const struct cl_table *t = cl_catalog_table(now, cur_be32(&id));
 
+		if (c && cl_cond_is_site(c))
+			continue;
 		if (c && cl_cond_marks_drop(c))
 			return cl_placement_gone(now, p->msg.placement);
 		if (here &&
@@ -190,6 +193,11 @@ event_refused(struct run *r, struct gw_proposal *p, struct gw_event *ev)
 		p->sqlstate = ERRCODE_DATA_CORRUPTED;
 		p->fail_hint = CL_LOSS_HINT;
 	}
+	if (ev->reason == CL_REFUSE_UNARCHIVED)
+		p->fail_hint =
+		    "The view skaidb.backups shows the state of the archive.";
+	if (ev->reason == CL_REFUSE_READ_ONLY)
+		p->sqlstate = ERRCODE_READ_ONLY_SQL_TRANSACTION;
 	if (ev->reason == CL_REFUSE_MEMORY)
 		p->sqlstate = ERRCODE_OUT_OF_MEMORY;
 	if (ev->reason == CL_REFUSE_MEMORY && p->answer->failed)
@@ -342,6 +350,8 @@ is_lasting(const struct gw_proposal *p, const struct gw_event *ev)
 		return false;
 	if (ev->reason == CL_REFUSE_MEMORY)
 		return p->answer->failed && !mutate("costly_resend_lost");
+	if (ev->reason == CL_REFUSE_READ_ONLY)
+		return true;
 	if (ev->reason == CL_REFUSE_DROPPED)
 		return !mutate("dropped_resend_lost");
 	return ev->reason == CL_REFUSE_CATALOG && ev->stale &&
@@ -385,6 +395,11 @@ step_or_withdraw(
 		if (p->held->reason == CL_REFUSE_MEMORY) {
 			p->sqlstate = ERRCODE_OUT_OF_MEMORY;
 			explain_unindexable(r, p);
+			return GW_END_FAILED;
+		}
+		if (p->held->reason == CL_REFUSE_READ_ONLY) {
+			p->sqlstate = ERRCODE_READ_ONLY_SQL_TRANSACTION;
+			p->why = gw_refusal_text(CL_REFUSE_READ_ONLY);
 			return GW_END_FAILED;
 		}
 		if (p->held->reason == CL_REFUSE_LOCKED ||

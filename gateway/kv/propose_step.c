@@ -40,6 +40,7 @@ step_refused(struct gw_op *op, const struct gw_event *ev)
 	case CL_REFUSE_MEMORY:
 	case CL_REFUSE_LOST:
 	case CL_REFUSE_MISPREDICTED:
+	case CL_REFUSE_READ_ONLY:
 	case CL_REFUSE_LOCKED: /* gw_proposal_held */
 		return step_end(op, GW_END_FAILED);
 	case CL_REFUSE_DROPPED:
@@ -69,6 +70,7 @@ step_refused(struct gw_op *op, const struct gw_event *ev)
 	case CL_REFUSE_LEADER:
 	case CL_REFUSE_CLOCK:
 	case CL_REFUSE_STOPPING:
+	case CL_REFUSE_UNARCHIVED:
 	case CL_REFUSE_INDEX: /* of scans */
 	case CL_REFUSE_OLDER:
 	case CL_REFUSE_UNCERTAIN:
@@ -151,6 +153,12 @@ gw_refusal_text(enum cl_refusal r)
 		return "has shards of the relation that were declared lost";
 	case CL_REFUSE_MISPREDICTED:
 		return "did not draw the predicted sequence values";
+	case CL_REFUSE_READ_ONLY:
+		return "accepts no writes, because the cluster is not the "
+		       "primary";
+	case CL_REFUSE_UNARCHIVED:
+		return "accepts no writes, because the archive is more than "
+		       "archive_max_lag behind";
 	case CL_REFUSE_INDEX:
 		return "has not finished building the index";
 	case CL_REFUSE_LOCKED:

@@ -4,6 +4,7 @@
 #include "base/metrics.h"
 #include "cluster/feature.h"
 #include "cluster/publication.h"
+#include "cluster/site.h"
 #include "gateway/kv/expiry.h"
 #include "gateway/replication/apply.h"
 #include "gateway/replication/journal.h"
@@ -167,7 +168,8 @@ find_orphaned_journal(struct keeper *k, struct arena *a)
 	if (!c || !gw_level(k->worker) || now_us < k->probe_at_us)
 		return;
 	k->probe_at_us = WORLD_FOREVER;
-	if (gw_level(k->worker) < CL_FEATURE_JOURNAL || cl_catalog_is_mirror(c))
+	if (gw_level(k->worker) < CL_FEATURE_JOURNAL ||
+	    cl_catalog_is_read_only(c))
 		return;
 	if (cl_kind_count(c, CL_REPLICATION_SLOT))
 		found = true;
@@ -271,7 +273,7 @@ has_work(const struct gw_worker *w)
 {
 	const struct cl_catalog *c = gw_catalog_now(w->catalog);
 
-	return c && !cl_catalog_is_mirror(c) &&
+	return c && !cl_catalog_is_read_only(c) &&
 	       (cl_kind_count(c, CL_SUBSCRIPTION) ||
 		   cl_kind_count(c, CL_REPLICATION_SLOT));
 }

@@ -22,6 +22,9 @@ struct err *gw_member_leaves(
  */
 struct err *gw_place(
     struct gw_change *ch, const struct gw_placing *how, uint32_t *id);
+/* The same with the layout from before CL_FEATURE_RANGED_PLACEMENTS. */
+struct err *gw_place_plain(
+    struct gw_change *ch, const struct gw_placing *how, uint32_t *id);
 /* 55006 while the table is on its way to groups of its own: it may get no new
  * rows' tables then, as TRUNCATE and unique indexes make. */
 struct err *gw_place_check(struct gw_change *ch, const struct cl_table *t);

@@ -118,7 +118,7 @@ has_present_layout(const struct cl_catalog *c, const struct cl_placement *p)
 /* Tables with equal placement share groups. The first one hands out the
  * slots. */
 static struct err *
-place(struct gw_change *ch, struct cl_placement want, uint32_t *id)
+place(struct gw_change *ch, struct cl_placement want, bool plain, uint32_t *id)
 {
 	struct cl_object o = {.kind = CL_PLACEMENT};
 	const struct cl_object *p;
@@ -126,7 +126,7 @@ place(struct gw_change *ch, struct cl_placement want, uint32_t *id)
 
 	while ((p = cl_each(ch->catalog, CL_PLACEMENT, &at)) &&
 	       !(is_open_to(p, &want) &&
-		   has_present_layout(ch->catalog, &p->u.placement)))
+		   has_present_layout(ch->catalog, &p->u.placement) != plain))
 		continue;
 	if (p && p->u.placement.n_slots) {
 		/* A table that is alone there may take it elsewhere. */
@@ -138,7 +138,10 @@ place(struct gw_change *ch, struct cl_placement want, uint32_t *id)
 	o.u.placement = p ? p->u.placement : want;
 	o.id = p ? p->id : cl_ddl_placement_ids(ch->ddl, 1);
 	o.u.placement.id = *id = o.id;
-	cl_placement_create(ch->own, ch->catalog, &o.u.placement);
+	if (plain)
+		cl_placement_assign(ch->own, ch->catalog, &o.u.placement);
+	else
+		cl_placement_create(ch->own, ch->catalog, &o.u.placement);
 	if (p)
 		cl_ddl_replace(ch->ddl, &o);
 	else
@@ -152,7 +155,16 @@ gw_place(struct gw_change *ch, const struct gw_placing *how, uint32_t *id)
 	struct cl_placement want;
 
 	TRY(placement_wanted(ch, how, &want));
-	return place(ch, want, id);
+	return place(ch, want, false, id);
+}
+
+struct err *
+gw_place_plain(struct gw_change *ch, const struct gw_placing *how, uint32_t *id)
+{
+	struct cl_placement want;
+
+	TRY(placement_wanted(ch, how, &want));
+	return place(ch, want, true, id);
 }
 
 struct err *
@@ -162,7 +174,7 @@ gw_place_copy(struct gw_change *ch, uint32_t *id)
 
 	if (!p || has_present_layout(ch->catalog, p) || cl_placement_moves(p))
 		return NULL;
-	return place(ch, cl_placement_options(p), id);
+	return place(ch, cl_placement_options(p), false, id);
 }
 
 static bool

@@ -1,6 +1,7 @@
 /* What sessions do about the uncommitted schema changes of others: wait for
  * them, and publish or undo those that their own gateway has left behind. */
 #include "base/fiber.h"
+#include "cluster/site.h"
 #include "gateway/schema/blocker_wait.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/txn/outcome.h"
@@ -107,7 +108,9 @@ sweep_pause(struct gw_worker *w)
 {
 	for (uint32_t i = 0; i < SWEEP_US / SLICE_US; i++) {
 		(void)fiber_sleep(w->world, world_mono_us(w->world) + SLICE_US);
-		if (w->stopping || !cl_pending_any(gw_catalog_now(w->catalog)))
+		if (w->stopping ||
+		    !cl_pending_any(gw_catalog_now(w->catalog)) ||
+		    cl_catalog_is_read_only(gw_catalog_now(w->catalog)))
 			return false;
 	}
 	return true;
@@ -145,19 +148,36 @@ start_sweeper(struct gw_worker *w)
 	    w->world, "schema sweeper", FIBER_STACK_GATEWAY, sweep_fiber, w);
 }
 
+/* On a standby the applier publishes, right after it has committed the rows. */
+static void
+publish(struct gw_chore *chore, const struct cl_pending *record)
+{
+	struct gw_catalog *c = chore->stmt.worker->catalog;
+	bool found;
+
+	if (!cl_catalog_is_read_only(gw_catalog_now(c))) {
+		(void)gw_pending_finish(
+		    &chore->stmt, chore->arena, record->outcome, true, &found);
+		return;
+	}
+	while (cl_pending_is_open(gw_catalog_now(c), record->id) &&
+	       gw_catalog_wait(
+		   c, gw_catalog_version(c) + 1, chore->stmt.deadline_us))
+		continue;
+}
+
 static bool
 publish_if_committed(struct gw_pending *p, const struct cl_pending *record)
 {
 	enum gw_outcome outcome = GW_OUTCOME_NONE;
 	struct gw_chore chore;
-	bool known, found;
+	bool known;
 
 	gw_chore_begin(&chore, p->worker, p->ops, CATCH_UP_US);
 	known = !gw_outcome_read(
 	    &chore.stmt, chore.arena, record->outcome, &outcome);
 	if (outcome == GW_OUTCOME_COMMITTED) {
-		(void)gw_pending_finish(
-		    &chore.stmt, chore.arena, record->outcome, true, &found);
+		publish(&chore, record);
 		known = !cl_pending_is_open(
 		    gw_catalog_now(p->worker->catalog), record->id);
 	}
@@ -175,7 +195,8 @@ gw_pending_catch_up(struct gw_pending *p, uint32_t database)
 	if (!cl_pending_any(gw_catalog_now(w->catalog)) ||
 	    cl_catalog_is_mirror(gw_catalog_now(w->catalog)))
 		return true;
-	start_sweeper(w);
+	if (!cl_catalog_is_read_only(gw_catalog_now(w->catalog)))
+		start_sweeper(w);
 	while (next_record(w, &record))
 		if (record.committing && !record.decision &&
 		    record.database == database && record.id != p->view->txn)

@@ -557,9 +557,11 @@ run_round(struct waiting *w, const struct cl_users_get *letter,
 	buf_init(&r.blockers[0], a);
 	buf_init(&r.blockers[1], a);
 	gw_lock_wait_begin(&logged, w->stmt);
-	gw_uses_show_waits(w->stmt->view->uses, r.shown, 2);
+	if (w->stmt->view)
+		gw_uses_show_waits(w->stmt->view->uses, r.shown, 2);
 	e = poll_users(&r, drained);
-	gw_uses_show_waits(w->stmt->view->uses, NULL, 0);
+	if (w->stmt->view)
+		gw_uses_show_waits(w->stmt->view->uses, NULL, 0);
 	gw_lock_wait_end(&logged, *drained);
 	arena_free(a);
 	return gw_lock_wait_explain(&logged, e);

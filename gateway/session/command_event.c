@@ -88,7 +88,8 @@ needs_own_entry(const struct sql_stmt *stmt)
 	return stmt->kind == SQL_STMT_BACKUP ||
 	       stmt->kind == SQL_STMT_REPAIR_CLUSTER ||
 	       (stmt->kind == SQL_STMT_ALTER_CLUSTER &&
-		   stmt->u.alter_cluster.action == SQL_CLUSTER_ADD_NODE);
+		   (stmt->u.alter_cluster.action == SQL_CLUSTER_ADD_NODE ||
+		       stmt->u.alter_cluster.action >= SQL_CLUSTER_DEMOTE));
 }
 
 /* The elements of CREATE SCHEMA belong to its event. So does the DDL in an

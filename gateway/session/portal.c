@@ -3,6 +3,7 @@
 
 #include "base/mutate.h"
 #include "base/priority.h"
+#include "cluster/site.h"
 #include "gateway/kv/snapshot_schema.h"
 #include "gateway/lock/objlocks.h"
 #include "gateway/lock/rowlocks.h"
@@ -322,6 +323,25 @@ writes_only_temporary(struct gw_portal *p)
 	return any && !gw_utility_writes(stmt);
 }
 
+/* System views stay readable, so that an operator can watch the replay. */
+static struct err *
+check_consistent(struct gw_session *s, struct gw_portal *p)
+{
+	if (!cl_site_of(gw_catalog_now(s->w->catalog))->inconsistent)
+		return NULL;
+	for (const struct sql_need *n = p->plan->prepared->needs; n;
+	     n = n->next)
+		if (!n->system && n->kind == CL_TABLE)
+			return err_detail(
+			    ERR(p->arena, ERRCODE_CANNOT_CONNECT_NOW,
+				"the standby has not reached a consistent "
+				"state"),
+			    "It is applying a part of the archive that has "
+			    "only "
+			    "the net changes.");
+	return NULL;
+}
+
 static struct err *
 check_read_only(struct gw_session *s, struct gw_portal *p)
 {
@@ -333,7 +353,13 @@ check_read_only(struct gw_session *s, struct gw_portal *p)
 	/* RESET can turn transaction_read_only off. */
 	if (s->snapshot && s->snapshot->travels)
 		read_only = true;
+	if (d->standby)
+		TRY(check_consistent(s, p));
 	if (!read_only || !(pr->verb || gw_utility_writes(p->st->stmt)))
+		return NULL;
+	/* A standby has nodes and options of its own. */
+	if (gw_txn_changes_cluster(p->st->stmt) &&
+	    cl_site_of(gw_catalog_now(s->w->catalog))->role != CL_SITE_PRIMARY)
 		return NULL;
 	/* ALTER SYSTEM must be able to reset default_transaction_read_only. */
 	if (!d->standby && !gw_travel_active(s) &&

@@ -12,6 +12,7 @@
  * are its own and not used yet. */
 struct seq_state {
 	uint32_t id;    /* when it was last used; the map's key is the OID */
+	uint32_t era;   /* of the cluster's role, at its last draw */
 	bool valid;     /* currval() is defined */
 	bool continues; /* this session has not restarted it since `last` */
 	int64_t last, cached, increment;

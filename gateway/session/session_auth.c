@@ -3,6 +3,7 @@
 #include "base/log_queue.h"
 #include "base/metrics.h"
 #include "base/tls.h"
+#include "cluster/site.h"
 #include "gateway/replication/slot.h"
 #include "gateway/session/activity.h"
 #include "gateway/session/cached_roles.h"
@@ -377,9 +378,9 @@ open_session(struct gw_session *s, const struct wire_startup *p)
 
 	l->occupant.role = l->role;
 	l->occupant.superuser = s->superuser;
-	s->settings = gw_settings_new(
-	    s->arena, &(struct gw_settings_facts){s->user, s->superuser,
-			  cl_catalog_is_mirror(gw_catalog_now(s->w->catalog))});
+	s->settings = gw_settings_new(s->arena,
+	    &(struct gw_settings_facts){s->user, s->superuser,
+		cl_catalog_is_read_only(gw_catalog_now(s->w->catalog))});
 	TRY(gw_login_choose_database(s));
 	TRY(each_setting(s, p->params, p->n_params, note_internal));
 	gw_settings_login(s);

@@ -343,6 +343,8 @@ struct err *gw_session_breathe(void *arg, struct arena *a);
 /* Unix time up to which the witness that the gateway reads has everything; 0:
  * it reads none, or that cannot say. */
 struct err *gw_session_mirrored(void *arg, struct arena *a, int64_t *upto_us);
+/* Sets in_hot_standby by the cluster's role, unless a transaction is open. */
+void gw_session_follow_role(struct gw_session *s);
 
 /* ---- txn_status.c ---- */
 struct err *gw_session_txn_id(void *arg, struct arena *a, uint8_t id[16]);

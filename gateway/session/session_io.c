@@ -337,6 +337,7 @@ gw_session_ready(struct gw_session *s)
 		return;
 	gw_notify_deliver(s);
 	gw_activity_ready(s);
+	gw_session_follow_role(s);
 	gw_session_report(s);
 	wire_ready(&s->out, (char)s->txn);
 	gw_session_flush(s);

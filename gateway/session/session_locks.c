@@ -27,7 +27,7 @@ gw_session_locks_begin(struct gw_session *s, struct arena *a, const char *what)
 	if (!s->stmt)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s cannot be used in this context", what);
-	if (gw_settings_derived(s->settings)->standby)
+	if (cl_catalog_is_mirror(gw_catalog_now(s->w->catalog)))
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "%s is not supported on a witness", what);
 	TRY(gw_need_for(s->w, a, GW_NEED_OBJECT_LOCK, what));

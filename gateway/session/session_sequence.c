@@ -3,6 +3,7 @@
 #include "cluster/feature.h"
 #include "cluster/oid.h"
 #include "cluster/pending.h"
+#include "cluster/site.h"
 #include "expr/func.h"
 #include "expr/scalar/identity.h"
 #include "gateway/kv/assumed_draw.h"
@@ -428,6 +429,17 @@ note_drawn(struct gw_session *s, struct seq_state *st)
 	st->used_us = world_mono_us(s->world);
 }
 
+/* A rejoin may have undone the draw of the cached values. */
+static void
+follow_role(const struct gw_session *s, struct seq_state *st)
+{
+	uint32_t era = cl_site_of(gw_catalog_now(s->w->catalog))->era;
+
+	if (st->era != era && st->valid)
+		st->cached = st->last;
+	st->era = era;
+}
+
 static struct err *
 nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 {
@@ -448,6 +460,7 @@ nextval(struct gw_session *s, struct arena *a, struct ex_sequence *call)
 		return gw_guesses_abandon(s->ops.guesses, a);
 	note_use(s, a, &o->u.sequence);
 	drop_ahead(s, st);
+	follow_role(s, st);
 	if (st->last != st->cached)
 		st->last =
 		    (int64_t)((uint64_t)st->last + (uint64_t)st->increment);

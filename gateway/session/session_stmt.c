@@ -254,6 +254,7 @@ gw_session_env(struct gw_session *s, const struct cl_catalog *c,
 	ex->names = &gw_session_names;
 	ex->seed = s->seed;
 	ex->placement = gw_session_placement;
+	gw_session_follow_role(s);
 	ex->standby = gw_settings_derived(s->settings)->standby;
 	ex->mirrored = gw_session_mirrored;
 	ex->txn_id = gw_session_txn_id;

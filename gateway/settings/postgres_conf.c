@@ -448,6 +448,21 @@ take_tls_version(struct reading *r)
 
 /* ---- the other parameters ---- */
 
+const char *
+gw_postgres_delay(
+    struct arena *a, const struct conf_item *item, const char *text)
+{
+	int64_t us;
+
+	if (strcmp(item->name, "max_standby_archive_delay") != 0)
+		return text;
+	if (strcmp(text, "-1") == 0)
+		return conf_number_text(a, item, item->max);
+	if (!conf_parse_duration(str_c(text), 1000, &us))
+		return item->dflt;
+	return conf_number_text(a, item, us < item->max ? us : item->max);
+}
+
 /* Rewrites PostgreSQL's notations that an option does not have. */
 static const char *
 option_text(struct arena *a, const struct conf_item *item, const char *text)
@@ -459,7 +474,7 @@ option_text(struct arena *a, const struct conf_item *item, const char *text)
 		return on ? "on" : "off";
 	if (strcmp(item->name, "temp_file_limit") != 0 ||
 	    !str_i64(str_c(text), &n))
-		return text;
+		return gw_postgres_delay(a, item, text);
 	return n == -1 ? conf_number_text(a, item, item->max)
 		       : arena_printf(a, "%skB", text);
 }

@@ -18,4 +18,10 @@ const char *gw_postgres_pinned_by(const struct conf *c, const char *name);
 struct err *gw_postgres_protect_socket(
     struct arena *a, const struct conf *c, const char *addr);
 
+/* Converts a value of max_standby_archive_delay, which has PostgreSQL's
+ * notation. Release 0.5.0 ignored any value, so an invalid one gives the
+ * default. The text of any other option stays. */
+const char *gw_postgres_delay(
+    struct arena *a, const struct conf_item *item, const char *text);
+
 #endif

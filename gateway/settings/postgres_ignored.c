@@ -32,10 +32,11 @@ static const struct rule rules[] = {
      "dynamic_library_path icu_validation_level bonjour* "
      "io_* file_copy_method track_activity_query_size pg_stat_statements.max",
 	NULL, false, "it tunes a mechanism that skaidb does not have"},
-    {"hot_standby* max_standby_* primary_conninfo primary_slot_name "
+    {"hot_standby* max_standby_streaming_delay primary_conninfo "
+     "primary_slot_name "
      "recovery_* restore_command archive_cleanup_command "
      "sync_replication_slots",
-	NULL, false, "there is no standby or recovery mode"},
+	NULL, false, "a standby follows the archive, and has no such settings"},
     {"archive_mode", "off", false,
 	"there is no write-ahead log to archive; the option archive keeps a "
 	"continuous archive"},

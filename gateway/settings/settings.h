@@ -105,6 +105,9 @@ bool gw_setting_at(const struct gw_settings *s, size_t i, const char **name,
 /* The name as it is spelt in the table ("DateStyle"), or NULL. */
 const char *gw_setting_name(const struct gw_settings *s, const char *name);
 
+/* Follows a change of the cluster's role. No transaction may be open. */
+void gw_settings_set_standby(struct gw_settings *s, bool standby);
+
 /* A transaction begins: LOCAL values and, when it fails, all changes of it go
  * back at its end. */
 void gw_settings_txn_begin(struct gw_settings *s);

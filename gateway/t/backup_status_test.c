@@ -1,5 +1,6 @@
 #include "gateway/system/skaidb/backup_status.h"
 
+#include "gateway/txn/site_position.h"
 #include "regress/lib/cu.h"
 
 static const struct gw_backup_status sample = {.archive = true,
@@ -54,6 +55,33 @@ a_schedule_is_appended(void)
 }
 
 static void
+the_notes_of_a_standby_are_stable(void)
+{
+	struct arena *a = arena_new(NULL, "test");
+	struct str note =
+	    str_c(arena_printf(a, "%s\1\7\1s\6paused\1r", golden));
+	struct str position = STR("\1\2\0\0\0\3\0\0\0\0\0\0\0\4\0\0\0\0\0\0\0"
+				  "\5\0\0\0\0\0\0\0\1");
+	struct gw_site_position at;
+	struct gw_backup_status s;
+	struct buf b;
+
+	CHECK(gw_backup_status_decode(note, &s));
+	CHECK(
+	    str_eq(s.activity, STR("paused")) && str_eq(s.standbys, STR("r")));
+	CHECK(str_eq(encoded(a, &s), note));
+	CHECK(gw_site_position_get(position, &at));
+	CHECK(
+	    at.era == 2 && at.stamp == 3 && at.driver == 4 && at.ended_at == 5);
+	buf_init(&b, a);
+	gw_site_position_put(&b, &at);
+	CHECK(str_eq(buf_view(&b), position));
+	while (position.len-- > 0)
+		CHECK(!gw_site_position_get(position, &at));
+	arena_free(a);
+}
+
+static void
 a_long_or_invalid_text_becomes_valid(void)
 {
 	struct arena *a = arena_new(NULL, "test");
@@ -72,6 +100,7 @@ a_long_or_invalid_text_becomes_valid(void)
 CU_MAIN("backup_status",
     {"the_format_is_stable_and_a_cut_note_is_refused",
 	the_format_is_stable_and_a_cut_note_is_refused},
+    {"the_notes_of_a_standby_are_stable", the_notes_of_a_standby_are_stable},
     {"a_schedule_is_appended", a_schedule_is_appended},
     {"a_long_or_invalid_text_becomes_valid",
 	a_long_or_invalid_text_becomes_valid})

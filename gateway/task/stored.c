@@ -4,6 +4,7 @@
 #include "cluster/ddl.h"
 #include "cluster/event_log.h"
 #include "cluster/feature.h"
+#include "cluster/site.h"
 #include "gateway/kv/propose.h"
 #include "gateway/worker/worker.h"
 
@@ -29,7 +30,7 @@ bool
 gw_stored_possible(const struct gw_stmt *s)
 {
 	return gw_has_level(s, CL_FEATURE_STORED_TASKS) &&
-	       !cl_catalog_is_mirror(gw_catalog_now(s->worker->catalog));
+	       !cl_catalog_is_read_only(gw_catalog_now(s->worker->catalog));
 }
 
 static bool

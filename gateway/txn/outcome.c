@@ -286,6 +286,15 @@ gw_outcome_read_note(const struct gw_stmt *s, struct arena *a,
 }
 
 struct err *
+gw_outcome_note_row(
+    struct arena *a, const uint8_t id[16], struct str bytes, struct buf *row)
+{
+	TRY(ex_outcome_row(a, id, val_bool(true), row));
+	cl_row_col(row, NOTE_COLUMN, CL_TAG_BYTEA, bytes);
+	return NULL;
+}
+
+struct err *
 gw_outcome_put_note(struct gw_worker *w, struct arena *a, struct gw_overlay *o,
     const uint8_t id[16], struct str bytes, cl_stamp stamp)
 {
@@ -298,8 +307,7 @@ gw_outcome_put_note(struct gw_worker *w, struct arena *a, struct gw_overlay *o,
 	}
 	TRY(ex_outcome_key(a, id, &c.key));
 	buf_init(&row, a);
-	TRY(ex_outcome_row(a, id, val_bool(true), &row));
-	cl_row_col(&row, NOTE_COLUMN, CL_TAG_BYTEA, bytes);
+	TRY(gw_outcome_note_row(a, id, bytes, &row));
 	c.value = buf_view(&row);
 	return gw_overlay_put(o, &c);
 }

@@ -56,6 +56,9 @@ struct gw_outcome_note {
 /* Reads the newest version. */
 struct err *gw_outcome_read_note(const struct gw_stmt *s, struct arena *a,
     const uint8_t id[16], struct gw_outcome_note *out);
+/* Appends the value of such a row. */
+struct err *gw_outcome_note_row(
+    struct arena *a, const uint8_t id[16], struct str bytes, struct buf *row);
 #define GW_OUTCOME_ANY UINT64_MAX
 /* Adds such a row to a write set. COMMIT fails unless the stored one still has
  * `stamp`, or that is GW_OUTCOME_ANY. */

@@ -16,7 +16,7 @@ from sessions_lib import run_sessions
 # other programs run it.
 NEED_OWN_CLUSTER = {"membership", "placement", "replacing-a-node",
                     "zones", "recovery", "lost-shards", "tutorial", "upgrades",
-                    "postgis-tutorial"}
+                    "postgis-tutorial", "standby"}
 # These pages list facts or other pages, and teach no statement or procedure.
 WITHOUT_EXAMPLE = {"compatibility", "known-issues", "older-levels", "protecting-data"}
 WORDS_BEFORE_EXAMPLE = 150

@@ -75,6 +75,19 @@ def the_installation_page_starts_a_cluster_by_hand():
 
 
 @claim
+def the_drill_of_a_standby_runs():
+    with Page("standby") as p:
+        p.sh(p.take("--dir east"))
+        p.wait_until("select state from skaidb.backups", [("archiving",)])
+        for step in "--standby west", "DEMOTE", "--stop", "--dir west --port":
+            p.sh(p.take(step))
+        wait_for(lambda: ask(p.port + 5, "select pg_is_in_recovery()") == [(True,)], 60,
+                 "the lost site is displaced")
+        check("(2 rows)" in p.sh(p.take("REJOIN")))
+        p.sql(p.take("archive_max_lag"))
+
+
+@claim
 def the_admin_api_and_monitoring_examples_run():
     with Page("admin-api", "web-ui", "metrics", "alerts") as p:
         session = p.take("/query")

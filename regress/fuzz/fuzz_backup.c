@@ -1,8 +1,9 @@
 /* The files of an archive. The first byte picks a file of a valid archive, and
  * the rest is XORed onto it. With the byte's top bit, the checksums are then
  * corrected, so that the decoders behind them are reached. Its next two bits
- * select format 2, and the file of a backup set. With the bit 8 the base has
- * format 4, and with the bit 4 the file is a pack or an incremental backup's.
+ * select format 2, and the file of a backup set; both give HEAD format 4. With
+ * the bit 8 the base has format 4, and with the bit 4 the file is a pack or an
+ * incremental backup's.
  */
 #include <xxhash.h>
 
@@ -12,6 +13,8 @@
 #include "cluster/backup/export.h"
 #include "cluster/backup/progress.h"
 #include "cluster/backup/reader.h"
+#include "cluster/backup/standbys.h"
+#include "cluster/backup/tail.h"
 #include "cluster/catalog.h"
 #include "cluster/feature.h"
 #include "cluster/row.h"
@@ -64,6 +67,8 @@ make_archive(struct filestore *s, struct arena *a, unsigned how)
 		cl_segment_free(segment);
 	}
 	ASSERT(!cl_archive_pack(ar, a, 2));
+	if (claimed && how & 0x20)
+		ASSERT(!cl_archive_take_over(ar, a, (uint8_t[16]){1}, 2, 0));
 	cl_archive_free(ar);
 }
 
@@ -203,6 +208,30 @@ use_progress(struct arena *a, struct str mask)
 	cl_backup_free(b);
 }
 
+static void
+take_version(void *arg, struct str key, struct str value)
+{
+	struct cl_row_head h;
+
+	(void)arg;
+	ASSERT(key.len && cl_row_head(value, &h) && h.stamp > 10);
+}
+
+static void
+follow(struct filestore *s, struct arena *a)
+{
+	struct cl_tail_cursor cursor = {0};
+	struct cl_archive_view view;
+	struct cl_tail_result result;
+
+	if (!cl_archive_view(s, a, (uint8_t[16]){0}, &view) &&
+	    !cl_tail_read(s, a,
+		&(struct cl_tail_request){
+		    &view, &cursor, 10, UINT64_MAX, take_version, NULL},
+		&result))
+		ASSERT(result.until >= 10);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -216,6 +245,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (cl_invitation_get(&input, &invitation))
 		ASSERT(invitation.tag && invitation.address.len < size);
+	input = cur_of(str_of(data, size));
+	(void)cl_standby_report_get(&input);
 	if (size && data[0] % 8 > 4)
 		s = make_incremental(s, a);
 	else
@@ -229,6 +260,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (size)
 		change(s, a, names[data[0] % 8], data[0],
 		    str_of(data + 1, size - 1));
+	follow(s, a);
 	damage = cl_backup_verify(s, a, &report);
 	buf_init(&text, a);
 	cl_backup_report_text(&text, &report);

@@ -3,6 +3,7 @@
 #include "gateway/replication/progress.h"
 #include "gateway/replication/status.h"
 #include "gateway/system/skaidb/backup_status.h"
+#include "gateway/txn/site_position.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -31,6 +32,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct buf again;
 
 	read_replication(str_of(data, size));
+	(void)gw_site_position_get(
+	    str_of(data, size), &(struct gw_site_position){0});
 	if (!gw_backup_status_decode(str_of(data, size), &status))
 		return 0;
 	buf_init(&again, arena_new(NULL, "fuzz"));

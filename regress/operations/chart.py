@@ -19,7 +19,9 @@ from lib import TOP, main, program
 from claims import CannotRun, Failed, check, claim, equal, wait_for
 
 import psycopg2
+import backup_lib
 import s3_lib
+import standby_lib
 import yaml
 
 CHART, PLAIN = os.path.join(FILES, "chart"), os.path.join(FILES, "kubernetes")
@@ -258,6 +260,7 @@ def bad_values_are_refused_with_a_reason():
             ("monitoring.rules=a: b: c", "monitoring.rules"),
             ("backup.schedule=@daily", "needs backup.to"),
             ("restore.until=2027-01-01", "need restore.from"),
+            ("restore.from=s3://b/a,restore.standby=west", "same address"),
             ("restore.from=s3://b/a,backup.archive=s3://b/a/", "new address")):
         message = failure(render, "--set", values)
         check(reason in message.split("Error", 1)[1], message)
@@ -470,6 +473,32 @@ def the_defaults_meet_the_checklist_and_prometheus_scrapes_every_pod():
 
 
 # ---- the archive and the restore job ----
+
+@claim
+def the_chart_creates_a_standby():
+    with s3_lib.MockS3(page=1000) as s3, standby_lib.Site(
+            0, s3.url("a"), **s3.settings()) as primary:
+        forward(s3.port)
+        primary.query("create table t (n int primary key)")
+        site = Site()
+        site.put("secrets", "s3", {"credentials": (
+            "[default]\naws_access_key_id = %s\naws_secret_access_key = %s\n"
+            % (s3_lib.KEY_ID, s3_lib.SECRET))})
+        primary.query("alter role postgres password %s", (PASSWORD,))
+        backup_lib.wait_archived(primary, backup_lib.now(primary))
+        site.deploy(values={
+            "settings": {"s3.endpoint": "http://%s:%d" % (BRIDGE, s3.port),
+                         "s3.region": s3_lib.REGION},
+            "backup": {"archive": s3.url("a"), "credentialsSecret": "s3"},
+            "restore": {"from": s3.url("a"), "standby": "west"}})
+        site.wait_rollout()
+        site.wait_members(3)
+        primary.query("insert into t values (1)")
+        site.wait_rows("select pg_is_in_recovery(), n from t", [(True, 1)])
+        primary.query("alter cluster demote")
+        equal(site.ask("select pg_promote()"), [(True,)])
+        site.ask("insert into t values (2)")
+
 
 @claim
 def the_restore_job_restores_the_archive_to_a_point_in_time():

@@ -115,12 +115,15 @@ CHOICES = {
     "backup.credentialsSecret": ["2027-01-01"],
     "backup.keySecret": ["off"],
     "restore.from": ["s3://b/old"],
+    "restore.standby": ["1e3"],
 }
 # Values that make sense only beside another one.
 COMPANIONS = {
     "volumes": {"volumeMounts": [{"name": "shared", "mountPath": "/shared"}]},
     "backup.schedule": {"backup.to": "/shared/#1"},
-    "restore.from": {"restore.until": "2027-01-01 12:00:00", "restore.partial": True}}
+    "restore.from": {"restore.until": "2027-01-01 12:00:00", "restore.partial": True},
+    "restore.standby": {"restore.from": "s3://b/new", "backup.archive": "s3://b/new",
+                        "restore.until": "2027-01-01", "restore.partial": False}}
 
 
 def combinations(seed):
@@ -139,7 +142,7 @@ def combinations(seed):
                     key=lambda x: sum(frozenset((x, y)) in missing for y in chosen)))
         missing -= set(map(frozenset, itertools.combinations(chosen, 2)))
         values = {name: CHOICES[name][i] for name, i in chosen if i >= 0}
-        for name in COMPANIONS.keys() & values.keys():
+        for name in [name for name in COMPANIONS if name in values]:
             values.update(COMPANIONS[name])
         yield values
 
@@ -299,7 +302,9 @@ def check_pod(component, pod, values):
         check_includes(container["env"], [
             variable("SKAIDB_RESTORE", values["restore.from"]),
             variable("SKAIDB_UNTIL", values["restore.until"]),
-            variable("SKAIDB_RESTORE_PARTIAL", "on")])
+            variable("SKAIDB_STANDBY", values["restore.standby"])
+            if "restore.standby" in values
+            else variable("SKAIDB_RESTORE_PARTIAL", "on")])
     check_includes(pod, given)
     if "securityContext" in given:
         equal(pod["securityContext"], given["securityContext"])

@@ -543,7 +543,7 @@ chaos_start(struct fleet *f, const struct chaos_opts *o)
 	c->fleet = f;
 	c->sim = f->sim;
 	c->opts = *o;
-	c->rng = sim_rng(f->sim, "chaos");
+	c->rng = sim_rng(f->sim, fleet_name(f, "chaos"));
 	c->on = ((unsigned)rng_u64(&c->rng) | o->always) & ~o->never &
 		(unsigned)CHAOS_ALL;
 	c->calm = o->wild ? 1 : rng_between(&c->rng, 1, 4);

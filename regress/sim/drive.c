@@ -104,7 +104,7 @@ client_leave(struct client *c)
 bool
 client_connect(struct client *c)
 {
-	struct fleet *f = c->run->fleet;
+	struct fleet *f = c->site ? c->site : c->run->fleet;
 	const struct fleet_gateway *g;
 	const char *why;
 
@@ -275,6 +275,10 @@ has_last_resort(const struct fleet *f)
 void
 client_expect_fair(struct client *c, const struct sim_pg_result *r)
 {
+	const char *also = c->run->opts.scenario->also_fair;
+
+	if (also && !strcmp(r->sqlstate, also))
+		return;
 	if (r->status == SIM_PG_ERROR &&
 	    !strcmp(r->sqlstate, ERRCODE_DATA_CORRUPTED) &&
 	    c->run->opts.scenario == &scenario_resync &&
@@ -577,7 +581,7 @@ is_healed(const struct run *r)
 	for (uint32_t i = 0; i < r->n_clients; i++)
 		if (!r->clients[i].finished)
 			return false;
-	return fleet_ready(r->fleet);
+	return fleet_ready(r->fleet) && (!r->second || fleet_ready(r->second));
 }
 
 static bool
@@ -613,6 +617,8 @@ work(struct run *r)
 
 	enter(r, RUN_WORK);
 	r->chaos = chaos_start(r->fleet, &o);
+	if (r->second)
+		r->second_chaos = chaos_start(r->second, &o);
 	for (uint32_t i = 0; i < s->clients; i++)
 		(void)add_client(r);
 	while (run_now(r) < until || r->fleet->asleep_until > sim_now(r->sim))
@@ -635,6 +641,8 @@ heal(struct run *r)
 	enter(r, RUN_HEAL);
 	(void)run_until(r, is_between_scripts, HEAL_US);
 	chaos_heal(r->chaos);
+	if (r->second)
+		chaos_heal(r->second_chaos);
 	if (run_until(r, is_healed, HEAL_US))
 		return;
 	for (uint32_t i = 0; i < r->n_clients; i++)
@@ -651,6 +659,9 @@ heal(struct run *r)
 			    "node-%u does not serve after all faults "
 			    "ended",
 			    i + 1);
+	if (r->second && !fleet_ready(r->second))
+		run_fail(r,
+		    "the second cluster does not serve after all faults ended");
 }
 
 /* ---- the end ---- */
@@ -762,6 +773,16 @@ settle(struct run *r)
 		    old_tombstones(r, sweeps));
 }
 
+static void
+settle_second(struct run *r)
+{
+	struct fleet *first = r->fleet;
+
+	r->fleet = r->second;
+	settle(r);
+	r->fleet = first;
+}
+
 void
 run_go(struct run *r, struct run_result *out)
 {
@@ -774,6 +795,8 @@ run_go(struct run *r, struct run_result *out)
 			settle(r);
 		else
 			run_fail(r, "checks take too long");
+		if (r->second && !r->n_failures)
+			settle_second(r);
 	}
 	enter(r, RUN_OVER);
 	*out = (struct run_result){.hash = sim_hash(r->sim),
@@ -929,6 +952,12 @@ invariant_ev(void *arg, const char *text)
 	run_fail(arg, "%s", text);
 }
 
+void
+run_watch(struct run *r, struct fleet *f)
+{
+	f->invariants = invariants_new(sim_arena(r->sim), invariant_ev, r);
+}
+
 /* Shapes and faults are the seed's. */
 struct run *
 run_new(const struct run_opts *o)
@@ -942,8 +971,8 @@ run_new(const struct run_opts *o)
 	sim_trace_to(s, o->trace);
 	set_shape(r, &fc);
 	r->fleet = fleet_new(s, &fc);
-	r->invariants = invariants_new(sim_arena(s), invariant_ev, r);
-	r->fleet->invariants = r->invariants;
+	run_watch(r, r->fleet);
+	r->invariants = r->fleet->invariants;
 	history_init(&r->history, sim_arena(s));
 	buf_init(&r->failures, sim_arena(s));
 	return r;

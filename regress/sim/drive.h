@@ -73,6 +73,7 @@ struct scenario {
 	 * wait for their users, and so rarely reach the checks behind that
 	 * wait. */
 	bool passes_users;
+	const char *also_fair; /* a further SQLSTATE for client_expect_fair */
 };
 
 struct run_opts {
@@ -94,8 +95,9 @@ struct client {
 	struct sim_host *host;
 	struct world *world;
 	struct rng rng;
-	struct sim_pg *pg; /* NULL while not connected */
-	uint32_t gateway;  /* that it is or was connected to */
+	struct fleet *site; /* that it connects to; NULL = the run's first */
+	struct sim_pg *pg;  /* NULL while not connected */
+	uint32_t gateway;   /* that it is or was connected to */
 	uint32_t gateway_boot;
 	uint32_t by_gateway;  /* the only one it uses, from 1; 0 = any */
 	uint64_t patience_us; /* for a statement; 0 = as long as any takes */
@@ -111,6 +113,9 @@ struct run {
 	struct sim *sim;
 	struct fleet *fleet;
 	struct chaos *chaos;
+	/* Another cluster that SETUP may add. It gets faults too. */
+	struct fleet *second;
+	struct chaos *second_chaos;
 	struct invariants *invariants;
 	enum run_phase phase;
 	struct client clients[RUN_CLIENTS_MAX];
@@ -141,6 +146,9 @@ uint64_t run_now(const struct run *r);
  * protocol somebody was struck, and died of it. */
 void run_print_faults(const struct run *r, FILE *f);
 void run_free(struct run *r);
+
+/* Makes the invariants watch a fleet from its start, or anew. */
+void run_watch(struct run *r, struct fleet *f);
 
 /* A mutant may hang or crash after a check has failed. */
 extern bool run_exits_at_failure;

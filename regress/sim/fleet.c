@@ -32,6 +32,13 @@ fleet_cluster_key(void)
 	return STR("a key of thirty-two bytes, known");
 }
 
+const char *
+fleet_name(const struct fleet *f, const char *name)
+{
+	return arena_printf(sim_arena(f->sim), "%s%s",
+	    f->conf.prefix ? f->conf.prefix : "", name);
+}
+
 /* ---- disks ---- */
 
 static uint64_t
@@ -217,6 +224,9 @@ reset_ev(void *arg, const struct st_observed *o)
 	struct fleet_node *n = arg;
 	struct inv_event e;
 
+	/* A restore has written each group's first entry. */
+	if (n->fleet->restore && o->index == 1)
+		return;
 	if (is_watched(n, o, &e))
 		invariants_reset(n->fleet->invariants, &e);
 }
@@ -298,7 +308,9 @@ set_up_disk(struct fleet_node *n)
 {
 	size_t lost;
 
-	if (sim_host_boots(n->host) == 1)
+	if (n->restores)
+		n->disk.disk = engine_mem_disk_new(sim_arena(n->fleet->sim));
+	if (sim_host_boots(n->host) == 1 || n->restores)
 		return;
 	lost = engine_mem_crash(n->disk.disk, rng_u64(&n->disk.rng));
 	n->fleet->lost_txns += lost;
@@ -317,6 +329,31 @@ set_membership(const struct fleet_node *n, struct st_conf *c)
 			   n->index == n->fleet->conf.witness && n->wiped == 0;
 	c->join =
 	    c->init_if_empty && sim_host_boots(n->host) == 1 ? "" : n->others;
+}
+
+struct restoring {
+	struct fleet_node *node;
+	struct st_conf conf;
+};
+
+static void
+restore_fiber(void *arg)
+{
+	struct restoring *r = arg;
+	struct fleet_node *n = r->node;
+
+	n->fleet->restore(n->fleet->restore_arg, n, &r->conf);
+	n->restores = false;
+	sim_kill(n->host);
+}
+
+static void
+start_restore(struct fleet_node *n, struct world *w, const struct st_conf *c)
+{
+	struct restoring *r = NEW(w->arena, struct restoring);
+
+	*r = (struct restoring){n, *c};
+	(void)fiber_spawn(w, "restore", FIBER_STACK_NODE, restore_fiber, r);
 }
 
 static void
@@ -409,6 +446,10 @@ boot_node(void *arg, struct world *w)
 	set_membership(n, &c);
 	n->ready = false;
 	n->node = NULL;
+	if (n->restores) {
+		start_restore(n, w, &c);
+		return;
+	}
 	e = st_node_start(w, w->arena, &c, &ev, &n->node);
 	if (e)
 		failed_ev(n, e);
@@ -568,7 +609,8 @@ make_node(struct fleet *f, uint32_t i)
 {
 	struct arena *a = sim_arena(f->sim);
 	struct fleet_node *n = &f->nodes[i];
-	struct sim_host_opts o = {.name = arena_printf(a, "node-%u", i + 1),
+	struct sim_host_opts o = {
+	    .name = fleet_name(f, arena_printf(a, "node-%u", i + 1)),
 	    .boot = boot_node,
 	    .gone = node_gone,
 	    .arg = n,
@@ -606,7 +648,8 @@ make_gateway(struct fleet *f, uint32_t i)
 {
 	struct arena *a = sim_arena(f->sim);
 	struct fleet_gateway *g = &f->gateways[i];
-	struct sim_host_opts o = {.name = arena_printf(a, "gateway-%u", i + 1),
+	struct sim_host_opts o = {
+	    .name = fleet_name(f, arena_printf(a, "gateway-%u", i + 1)),
 	    .boot = boot_gateway,
 	    .gone = gateway_gone,
 	    .arg = g};
@@ -641,7 +684,7 @@ fleet_new(struct sim *s, const struct fleet_conf *conf)
 	ASSERT(conf->gateways >= 1 && conf->gateways <= SIM_GATEWAYS_MAX);
 	f->sim = s;
 	f->conf = *conf;
-	f->rng = sim_rng(s, "fleet");
+	f->rng = sim_rng(s, fleet_name(f, "fleet"));
 	buf_init(&seeds, a);
 	for (uint32_t i = 0; i < conf->nodes; i++) {
 		make_node(f, i);

@@ -13,11 +13,13 @@ struct fleet;
 struct gw_conf;
 struct gw_worker;
 struct invariants;
+struct st_conf;
 struct st_node;
 struct st_observed;
 struct st_observer;
 
 struct fleet_conf {
+	const char *prefix; /* of the hosts' names in a second fleet; or NULL */
 	uint32_t nodes, gateways;
 	uint32_t slots;
 	uint32_t level;        /* feature level; 0 = the newest */
@@ -88,6 +90,7 @@ struct fleet_node {
 	bool ready;
 	uint32_t failed_starts;
 	bool wipe;          /* the next boot finds an empty disk */
+	bool restores;      /* the next boot runs fleet.restore instead */
 	uint32_t wiped;     /* so often; the first node is then no founder */
 	const char *others; /* addresses of all other nodes */
 	uint64_t down_us;   /* how long the next death lasts; 0 = random */
@@ -132,10 +135,16 @@ struct fleet {
 	/* Is called at each start of a node, in its process; may be NULL. */
 	void (*node_started)(void *arg, struct fleet_node *n);
 	void *node_arg;
+	/* Fills a node's empty disk, in a fiber. A crash makes it start again.
+	 */
+	void (*restore)(void *arg, struct fleet_node *n, struct st_conf *c);
+	void *restore_arg;
 };
 
 /* Lives in the simulation's arena. */
 struct fleet *fleet_new(struct sim *s, const struct fleet_conf *conf);
+/* Returns a name that differs between the fleets of one run. */
+const char *fleet_name(const struct fleet *f, const char *name);
 /* The key with which every process starts. */
 struct str fleet_cluster_key(void);
 /* Switches everything on: node 1 forms the cluster, the others join it. */

@@ -24,6 +24,8 @@ extern const struct scenario scenario_atomic;
 extern const struct scenario scenario_atomic_move;
 extern const struct scenario scenario_backup;
 extern const struct scenario scenario_shared_store;
+extern const struct scenario scenario_standby, scenario_standby_failover;
+extern const struct scenario scenario_standby_switches;
 extern const struct scenario scenario_backup_move, scenario_restore;
 extern const struct scenario scenario_bank;
 extern const struct scenario scenario_bank_move;

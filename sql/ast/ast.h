@@ -300,7 +300,13 @@ enum sql_cluster_action {
 	SQL_CLUSTER_REMOVE_NODE,   /* ref */
 	SQL_CLUSTER_SET,           /* options */
 	SQL_CLUSTER_FEATURE_LEVEL, /* level */
-	SQL_CLUSTER_DECLARE_LOST   /* all_groups, or placement and group */
+	SQL_CLUSTER_DECLARE_LOST,  /* all_groups, or placement and group */
+	/* The rest change the cluster's role. */
+	SQL_CLUSTER_DEMOTE,
+	SQL_CLUSTER_PROMOTE,
+	SQL_CLUSTER_PROMOTE_WITH_LOSS,
+	SQL_CLUSTER_PROMOTE_WITHOUT_ARCHIVE,
+	SQL_CLUSTER_REJOIN
 };
 
 struct sql_alter_cluster {

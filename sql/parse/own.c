@@ -336,6 +336,28 @@ parse_declare_lost(struct own *o, struct sql_alter_cluster *s)
 }
 
 static struct err *
+expect_data_loss(struct own *o)
+{
+	TRY(expect_word(o, "data"));
+	return expect_word(o, "loss");
+}
+
+/* [ACCEPT DATA LOSS | WITHOUT ARCHIVE] */
+static struct err *
+parse_promote(struct own *o, struct sql_alter_cluster *s)
+{
+	s->action = SQL_CLUSTER_PROMOTE;
+	if (accept_word(o, "accept")) {
+		s->action = SQL_CLUSTER_PROMOTE_WITH_LOSS;
+		return expect_data_loss(o);
+	}
+	if (!accept_word(o, "without"))
+		return NULL;
+	s->action = SQL_CLUSTER_PROMOTE_WITHOUT_ARCHIVE;
+	return expect_word(o, "archive");
+}
+
+static struct err *
 parse_alter_cluster(struct own *o, struct sql_stmt *s)
 {
 	struct sql_alter_cluster *c = &s->u.alter_cluster;
@@ -345,6 +367,17 @@ parse_alter_cluster(struct own *o, struct sql_stmt *s)
 		return parse_add_node(o, c);
 	if (accept_word(o, "declare"))
 		return parse_declare_lost(o, c);
+	if (accept_word(o, "promote"))
+		return parse_promote(o, c);
+	if (accept_word(o, "demote")) {
+		c->action = SQL_CLUSTER_DEMOTE;
+		return NULL;
+	}
+	if (accept_word(o, "rejoin")) {
+		c->action = SQL_CLUSTER_REJOIN;
+		TRY(expect_word(o, "accept"));
+		return expect_data_loss(o);
+	}
 	if (accept_word(o, "remove")) {
 		c->action = SQL_CLUSTER_REMOVE_NODE;
 		TRY(expect_word(o, "node"));

@@ -5,6 +5,7 @@
 #include "cluster/ddl.h"
 #include "cluster/entry_table.h"
 #include "cluster/holders.h"
+#include "cluster/site.h"
 #include "storage/index/entry_tables.h"
 #include "storage/index/fill.h"
 #include "storage/index/unique.h"
@@ -23,6 +24,14 @@
 #define WAIT_MIN_US 5000u
 /* A failed index stays so long for its statement to read the reason. */
 #define FAILED_KEPT_MS 10000u
+
+/* A standby gets the entry rows and the state of an index from its primary. It
+ * builds only the local entries, and then sets built_here. */
+static bool
+is_primary(const struct cl_catalog *c)
+{
+	return cl_site_of(c)->role == CL_SITE_PRIMARY;
+}
 
 /* ---- at the leader of slots ---- */
 
@@ -73,6 +82,7 @@ progress_of(
 	/* The unique backfill would have to try each row in the sandbox, so it
 	 * waits until the local one has evaluated them there in batches. */
 	if (s->def->entries && !s->def->entries_supplied &&
+	    is_primary(s->node->catalog.snap) &&
 	    (s->def->ordered || s->def->state == CL_INDEX_BUILDING) &&
 	    (local == ST_INDEX_WHOLE || !st_index_is_computed(s->def)))
 		values = st_unique_ask(s->node, s->def, g->gid, &why);
@@ -212,7 +222,11 @@ next_in_state(
 static uint32_t
 next_building(const struct cl_catalog *c, uint32_t after)
 {
-	return next_in_state(c, after, CL_INDEX_BUILDING);
+	do
+		after = next_in_state(c, after, CL_INDEX_BUILDING);
+	while (
+	    after && !is_primary(c) && cl_catalog_index(c, after)->built_here);
+	return after;
 }
 
 static bool
@@ -232,7 +246,8 @@ is_building(const struct st_rounds *r)
 	const struct cl_catalog *c = r->node->catalog.snap;
 	const struct cl_index *def = cl_catalog_index(c, b->index);
 
-	return def && def->state == CL_INDEX_BUILDING && !has_new_index(b, c);
+	return def && def->state == CL_INDEX_BUILDING && !has_new_index(b, c) &&
+	       cl_site_of(c)->era == cl_site_of(b->catalog)->era;
 }
 
 static const struct cl_progress *
@@ -265,9 +280,16 @@ propose_end(struct st_rounds *r)
 
 	/* A group that has split off since was not asked. */
 	if (!now || now->u.index.state != CL_INDEX_BUILDING ||
-	    n->catalog.slots_version != r->slots_version)
+	    n->catalog.slots_version != r->slots_version ||
+	    cl_site_of(n->catalog.snap)->era != cl_site_of(b->catalog)->era)
 		return;
 	o = *now;
+	o.u.index.built_here = !is_primary(n->catalog.snap);
+	if (o.u.index.built_here) {
+		cl_ddl_replace(d, &o);
+		(void)st_propose_ddl(n, r->arena, d);
+		return;
+	}
 	o.u.index.state = r->failed ? CL_INDEX_FAILED : CL_INDEX_PUBLIC;
 	if (r->failed)
 		o.u.index.failure = b->failure.len
@@ -327,6 +349,8 @@ is_abandoned(const struct cl_catalog *c, uint32_t id)
 static uint32_t
 next_abandoned(const struct cl_catalog *c, uint32_t after)
 {
+	if (!is_primary(c))
+		return 0;
 	do
 		after = next_in_state(c, after, CL_INDEX_FAILED);
 	while (after && !is_abandoned(c, after));

@@ -5,6 +5,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/ddl.h"
 #include "cluster/loss.h"
+#include "cluster/site.h"
 #include "expr/index_libraries.h"
 #include "storage/index/build.h"
 #include "storage/placement/grow.h"
@@ -386,7 +387,9 @@ drive(void *arg)
 
 		outdated = outdated || has_new_outdated(n->catalog.snap, seen);
 		seen = version;
-		if (!outdated && !may_have_work(n->catalog.snap))
+		/* An entry table takes an id, which only a primary may do. */
+		if ((!outdated && !may_have_work(n->catalog.snap)) ||
+		    cl_site_of(n->catalog.snap)->role != CL_SITE_PRIMARY)
 			idle = version;
 		if (idle != version && st_leads_catalog(n)) {
 			idle = one_pass(n, &search_us) ? 0 : version;

@@ -10,6 +10,7 @@
 #include "base/probe.h"
 #include "cluster/chunk.h"
 #include "cluster/entry_table.h"
+#include "cluster/site.h"
 #include "storage/index/folding.h"
 #include "storage/index/unique.h"
 #include "storage/rows/counts.h"
@@ -100,6 +101,7 @@ suits(const struct st_group *g, const struct cl_index *def)
 	       !def->where.len && !def->entries_supplied &&
 	       !st_index_is_computed(def) &&
 	       cl_has_level(c, CL_FEATURE_SORTED_BUILDS) &&
+	       cl_site_of(c)->role == CL_SITE_PRIMARY &&
 	       st_folding_is_enabled(g->node) && st_group_complete(g) &&
 	       t->placement == g->gid.placement &&
 	       st_index_is_colocated(c, def) &&

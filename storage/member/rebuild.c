@@ -418,6 +418,9 @@ st_rebuild_catalog(struct st_node *n, struct arena *a)
 	d = cl_ddl_new(a, st_catalog_pin(n, a));
 	cluster = *cl_find(n->catalog.snap, CL_CLUSTER, 0);
 	memcpy(cluster.u.cluster.id, n->id.cluster, sizeof n->id.cluster);
+	/* The groups have logged the era. */
+	cluster.u.cluster.site =
+	    (struct cl_site){.era = cluster.u.cluster.site.era};
 	cl_ddl_replace(d, &cluster);
 	/* The first call stops at the end of a lap. */
 	(void)cl_ddl_skip_ids(d, IDS_SKIPPED - cl_ddl_skip_ids(d, IDS_SKIPPED));

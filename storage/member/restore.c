@@ -8,6 +8,7 @@
 #include "cluster/identity.h"
 #include "cluster/key.h"
 #include "cluster/pending.h"
+#include "cluster/site.h"
 #include "cluster/zones.h"
 #include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
@@ -630,7 +631,9 @@ write_rows(struct restore *r, const struct st_restore_input *in)
 	}
 	TRY(flush(r));
 	TRY(cut_buckets(r));
-	if (cl_pending_any(made->catalog)) {
+	/* The primary of a standby may still end those transactions. */
+	if (cl_pending_any(made->catalog) &&
+	    cl_site_of(made->catalog)->role == CL_SITE_PRIMARY) {
 		TRY(end_bulk(r));
 		TRY(write_records(r, outcomes_job, NULL, NULL));
 	}

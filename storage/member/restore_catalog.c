@@ -6,20 +6,30 @@
 #include "cluster/key.h"
 #include "cluster/loss.h"
 #include "cluster/row.h"
+#include "cluster/site.h"
 #include "storage/member/restore_layout.h"
 
 #define LOGGED_MAX 1100u /* bytes of a name or a list of aliases */
 
-/* Aliases of the old nodes, and the tokens with which they joined. */
 static bool
-is_member_name(struct str key)
+is_standby(const struct st_restored_catalog *r)
+{
+	return r->conf->standby && *r->conf->standby;
+}
+
+/* Aliases of the old nodes, and the tokens with which they joined. A standby
+ * leaves out the primary's slots too. */
+static bool
+is_dropped_name(const struct st_restored_catalog *r, struct str key)
 {
 	struct cur c = cur_of(str_skip(key, CL_KEY_PREFIX));
 	struct cl_key_head head;
 	int64_t kind;
 
 	return cl_key_read_head(&c, CL_KEY_ASC, &head) && !head.null &&
-	       cl_key_read_int(&c, CL_KEY_ASC, &kind) && kind == CL_MEMBER;
+	       cl_key_read_int(&c, CL_KEY_ASC, &kind) &&
+	       (kind == CL_MEMBER ||
+		   (kind == CL_REPLICATION_SLOT && is_standby(r)));
 }
 
 static void
@@ -52,7 +62,7 @@ st_restored_catalog_add(
 	if (cur_be32(&prefix) == CL_TABLE_OBJECTS) {
 		TRY(cl_object_row_read(r->arena, key, value, &o));
 		add_object(r, &o);
-	} else if (!is_member_name(key)) {
+	} else if (!is_dropped_name(r, key)) {
 		add_row(r, key, value);
 	}
 	return NULL;
@@ -192,9 +202,11 @@ settle_tables(struct st_restored_catalog *r, const struct cl_catalog *old)
 		if (p->kind == CL_PLACE_PINS &&
 		    !st_restore_pins(r->nodes, old, p, pins))
 			log_unpinned(r, old, t, p);
-		if (!t->goes_to)
+		arrived.u.table.origin =
+		    is_standby(r) ? cl_origin_number(t) : 0;
+		if (!t->goes_to && arrived.u.table.origin == t->origin)
 			continue;
-		arrived.u.table.placement = t->goes_to;
+		arrived.u.table.placement = p->id;
 		arrived.u.table.goes_to = 0;
 		replace(r, arrived);
 	}
@@ -286,6 +298,58 @@ spread(struct st_restored_catalog *r, const struct cl_catalog *old)
 	}
 }
 
+/* ---- a standby ---- */
+
+static struct cl_site
+standby_site(struct st_restored_catalog *r, const struct cl_catalog *old)
+{
+	const struct cl_object *o;
+	struct buf origins;
+
+	buf_init(&origins, r->arena);
+	for (size_t at = 0; (o = cl_each(old, CL_PLACEMENT, &at));) {
+		struct cl_origin origin = cl_origin_of(&o->u.placement);
+
+		if (o->id != CL_PLACEMENT_CATALOG)
+			cl_origin_put(&origins, &origin);
+	}
+	return (struct cl_site){.role = CL_SITE_STANDBY,
+	    .era = 1,
+	    .position = (int64_t)r->stamp,
+	    .max_lag_ms = cl_site_of(old)->max_lag_ms,
+	    .name = str_c(r->conf->standby),
+	    .archive = str_of(cl_cut_source(r->cut)->cluster, 16),
+	    .origins = buf_view(&origins)};
+}
+
+/* Any other restored cluster is a primary without an archive. */
+static void
+replace_site(struct st_restored_catalog *r, const struct cl_catalog *old)
+{
+	struct cl_object cluster = *cl_find(old, CL_CLUSTER, 0);
+	const struct cl_object *o;
+
+	cluster.u.cluster.site =
+	    is_standby(r) ? standby_site(r, old) : (struct cl_site){0};
+	replace(r, cluster);
+	for (size_t at = 0;
+	     is_standby(r) && (o = cl_each(old, CL_REPLICATION_SLOT, &at));)
+		drop(r, o);
+}
+
+static struct err *
+check_standby_level(struct st_restored_catalog *r, const struct cl_catalog *old)
+{
+	if (!is_standby(r) || cl_has_level(old, CL_FEATURE_STANDBY))
+		return NULL;
+	return err_hint(
+	    ERR(r->arena, ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE,
+		"a standby needs a primary at feature level %u, and the "
+		"archive is at level %u",
+		CL_FEATURE_STANDBY, cl_catalog_cluster(old)->level),
+	    "Upgrade the primary, and use ALTER CLUSTER SET FEATURE LEVEL.");
+}
+
 /* ---- as rows ---- */
 
 static void
@@ -341,7 +405,9 @@ st_restored_catalog_finish(struct st_restored_catalog *r)
 			"level %u",
 			cl_catalog_cluster(old)->level, r->conf->level),
 		    "Use a newer release, and do not set feature_level.");
+	TRY(check_standby_level(r, old));
 	replace_members(r, old);
+	replace_site(r, old);
 	/* Backups lack the rows of entry tables, which are built again. */
 	for (size_t at = 0; (o = cl_each(old, CL_ENTRY_TABLE, &at));)
 		drop(r, o);

@@ -25,6 +25,8 @@ st_checkpoint_input(struct arena *a, const struct st_conf *conf,
 	for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++)
 		buf_le64(&b, numbers[i]);
 	buf_lenstr(&b, nodes->label);
+	if (conf->standby)
+		buf_str(&b, str_c(conf->standby));
 	for (uint32_t i = 0; i < nodes->n; i++) {
 		buf_lenstr(&b, nodes->list[i].alias);
 		buf_lenstr(&b, nodes->list[i].addr);

@@ -6,6 +6,7 @@
 #include "base/fiber.h"
 #include "base/log.h"
 #include "base/world_real.h"
+#include "cluster/site.h"
 #include "expr/type.h"
 #include "storage/engine/datadir.h"
 #include "storage/engine/engine_wt.h"
@@ -103,6 +104,13 @@ open_cut(const struct run *r, struct cl_cut **cut)
 	TRY(open_backup(r->arena, conf_text(r->settings, "restore"), &store));
 	if (*until)
 		warn_of_lead(r, store);
+	if (*r->conf->standby && !cl_archive_newest(store, r->arena))
+		return err_hint(ERR(r->arena, ERRCODE_INVALID_PARAMETER_VALUE,
+				    "\"%s\" is no archive with a complete base "
+				    "backup",
+				    filestore_path(store)),
+		    "A standby needs the address that the primary's gateways "
+		    "have in the setting archive.");
 	if (conf_bool(r->settings, "restore_partial"))
 		return cl_cut_open_partial(
 		    store, r->arena, *until ? us : CL_CUT_LATEST, cut);
@@ -189,6 +197,26 @@ check_options(struct arena *a, const struct st_conf *conf)
 	return NULL;
 }
 
+static struct err *
+check_standby(struct arena *a, const struct conf *c)
+{
+	const char *name = conf_text(c, "standby");
+
+	if (!*name)
+		return NULL;
+	if (!*conf_text(c, "restore"))
+		return ERR(
+		    a, ERRCODE_CONFIG_FILE_ERROR, "--standby needs --restore");
+	if (conf_bool(c, "restore_partial"))
+		return ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+		    "--standby cannot be combined with --restore-partial");
+	return cl_site_name_is_valid(str_c(name))
+		   ? NULL
+		   : err_hint(ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+				  "invalid value \"%s\" for --standby", name),
+			 CL_SITE_NAME_RULE);
+}
+
 struct err *
 st_restore_nodes_option(struct arena *a, const struct conf *c,
     const struct st_conf *conf, const struct st_restore_nodes **out)
@@ -206,6 +234,11 @@ st_restore_nodes_option(struct arena *a, const struct conf *c,
 		    !*list                     ? "--restore-nodes"
 		    : *conf_text(c, "restore") ? "--restore-label"
 					       : "--restore");
+	if (*conf_text(c, "standby") && !*conf_text(c, "until"))
+		return err_hint(ERR(a, ERRCODE_CONFIG_FILE_ERROR,
+				    "a standby on several nodes needs --until"),
+		    "Give all nodes the same recent time, because the archive "
+		    "grows meanwhile.");
 	TRY(st_restore_nodes_parse(a, conf, "--restore-nodes", list, nodes));
 	nodes->label = str_c(conf_text(c, "restore_label"));
 	*out = nodes;
@@ -225,6 +258,8 @@ st_restore_option(struct arena *a, const struct conf *c, struct st_conf *conf,
 		conf->init = false;
 		return NULL;
 	}
+	TRY(check_standby(a, c));
+	conf->standby = conf_text(c, "standby");
 	if (!*conf_text(c, "restore"))
 		return *conf_text(c, "until")
 			   ? ERR(a, ERRCODE_CONFIG_FILE_ERROR,

@@ -15,6 +15,9 @@
 	"Time to which --restore restores an archive, such as '2026-01-31 " \
 	"12:00:00.5+01'. A time without a zone is UTC. Without it: the end of " \
 	"the archive."}, \
+    {"standby", CONF_TEXT, "", 1, 0, "NAME", \
+	"Let --restore create a standby with this name, which keeps applying " \
+	"the archive. Its gateways need that archive in the setting archive."}, \
     {"restore_partial", CONF_BOOL, "off", 0, 0, NULL, \
 	"Let --restore use a backup or a time that lacks some tables. Those " \
 	"tables are then empty."}, \

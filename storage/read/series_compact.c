@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/catalog_link.h"
+#include "cluster/site.h"
 #include "storage/read/series_plan.h"
 #include "storage/rows/slice.h"
 #include "storage/runtime/catalog.h"
@@ -275,6 +276,7 @@ serve_tables(struct st_node *n, struct arena *a, struct map *old, bool *busy)
 	size_t at = 0;
 
 	while (n->state == ST_NODE_SERVING &&
+	       cl_site_of(c)->role == CL_SITE_PRIMARY &&
 	       (o = cl_linked(c, CL_LINK_SERIES_TABLES, 0, &at))) {
 		const struct progress *was = map_get(old, MAP_KEY(&o->id));
 		struct progress *p;

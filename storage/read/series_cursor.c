@@ -4,6 +4,7 @@
 
 #include "base/mutate.h"
 #include "base/order.h"
+#include "cluster/system_column.h"
 #include "storage/engine/kv.h"
 
 /* Deleted loose rows that one call passes before it shows one of them. */
@@ -149,6 +150,7 @@ loose_settle(struct cursor *c, bool more, struct str k, struct str v)
 			corrupt(c);
 			return;
 		}
+		head.stamp = cl_row_first_stamp(v, head.stamp);
 		l->live = !(head.flags & CL_ROW_TOMBSTONE) &&
 			  head.stamp <= c->view->upto;
 		if (l->live || ++passed == TOMBSTONES_MAX) {

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/mutate.h"
+#include "cluster/system_column.h"
 #include "storage/engine/kv.h"
 
 #define SEARCH_ROWS 4096u /* that one search reads, about */
@@ -70,8 +71,9 @@ add_item(struct window *w, struct str key, struct str value,
 
 	if (!cl_row_head(value, &row) || row.flags & CL_ROW_TOMBSTONE)
 		return;
-	it = (struct item){
-	    .row_stamp = row.stamp, .head = {1, row.stamp, k->time, k->time}};
+	it = (struct item){.row_stamp = row.stamp,
+	    .head = {
+		1, cl_row_first_stamp(value, row.stamp), k->time, k->time}};
 	if ((k->is_chunk && !ex_chunk_head(value, &it.head)) ||
 	    it.head.stamp > p->upto)
 		return;
@@ -300,8 +302,8 @@ merge(struct kv *kv, const struct window *w, const struct segment *s,
 		m->last = st_series_time(c);
 		m->samples[m->n++] =
 		    (struct ex_sample){m->last, arena_str(a, columns)};
-		if (head.stamp > m->stamp)
-			m->stamp = head.stamp;
+		m->stamp =
+		    cl_stamp_max(m->stamp, cl_row_first_stamp(v, head.stamp));
 	}
 	kv_close(c);
 	return m->n && !view.corrupt && !kv_failed(kv);

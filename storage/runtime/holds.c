@@ -50,8 +50,9 @@ struct st_holds {
 	struct voter voters[CL_COPIES_MAX]; /* in the order of the catalog */
 	uint32_t n_busy;
 	struct cond answered;
-	bool has_stored; /* the record on disk may list holds */
-	uint64_t stores; /* writes of that record that have begun */
+	bool has_stored;       /* the record on disk may list holds */
+	cl_stamp writes_until; /* the highest that an archiver has sent */
+	uint64_t stores;       /* writes of that record that have begun */
 };
 
 static void
@@ -157,6 +158,8 @@ st_hold_serve(struct st_node *n, const struct cl_history_hold *m)
 	    m->id != RESTART_ID && m->keeps_dropped && m->lasts_us >= LONG_US;
 	bool ends_long = !is_long && has_long_hold(n, m->id);
 
+	holds_of(n)->writes_until =
+	    cl_stamp_max(holds_of(n)->writes_until, m->writes_until);
 	place(n, m, is_long);
 	if (ends_long) {
 		struct arena *a = arena_new(n->arena, "stored holds");
@@ -164,6 +167,12 @@ st_hold_serve(struct st_node *n, const struct cl_history_hold *m)
 		st_holds_store(n, a);
 		arena_free(a);
 	}
+}
+
+cl_stamp
+st_holds_writes_until(struct st_node *n)
+{
+	return holds_of(n)->writes_until;
 }
 
 void

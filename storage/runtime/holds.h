@@ -12,6 +12,8 @@
 #include "storage/runtime/node_int.h"
 
 void st_hold_serve(struct st_node *n, const struct cl_history_hold *m);
+/* Up to which stamp the archive lets a cluster with archive_max_lag commit. */
+cl_stamp st_holds_writes_until(struct st_node *n);
 /* In the sweeper: stores the long holds, such as the archive's. */
 void st_holds_store(struct st_node *n, struct arena *a);
 /* Places them again. The node's downtime does not count against them. */

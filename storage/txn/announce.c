@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "cluster/holders.h"
 #include "cluster/key.h"
+#include "cluster/site.h"
 #include "storage/state/txns.h"
 #include "storage/txn/key_leases.h"
 #include "storage/txn/settle.h"
@@ -16,6 +17,13 @@ is_announcement(const struct cl_propose *m)
 	return !m->n_writes && m->n_conds > 1 &&
 	       m->conds[0].kind == CL_COND_ABSENT &&
 	       m->conds[0].key.len == CL_KEY_PREFIX;
+}
+
+/* It waits for the parts of all tables. */
+static bool
+announces_era(const struct cl_propose *m)
+{
+	return !m->n_writes && m->n_conds == 1 && cl_propose_site_cond(m);
 }
 
 static bool
@@ -50,6 +58,11 @@ oldest_awaited(const struct st_prop *p, struct str table, struct str end)
 	const struct st_txns *txns = p->group->txns;
 	uint64_t after = p->m->conds[0].arg;
 
+	if (announces_era(p->m))
+		return list_empty(st_txns_parts(txns))
+			   ? NULL
+			   : LIST_ENTRY(st_txns_parts(txns)->next,
+				 struct st_part, link);
 	if (after == CL_AFTER_WRITES || mutate("announce_past_locks"))
 		return st_txns_in_range(txns, table, end, NULL, 0);
 	LIST_FOREACH(at, st_txns_parts(txns))
@@ -114,16 +127,18 @@ void
 st_announce_finish(struct st_prop *p)
 {
 	cl_stamp upto = p->group->last_stamp;
+	bool of_era = announces_era(p->m);
 
-	if (p->out->outcome != CL_APPLIED || !is_announcement(p->m) ||
+	if (p->out->outcome != CL_APPLIED ||
+	    !(of_era || is_announcement(p->m)) ||
 	    mutate("announce_past_prepared"))
 		return;
-	for (uint32_t i = 1; i < p->m->n_conds; i++) {
+	for (uint32_t i = !of_era; i < p->m->n_conds; i++) {
 		const struct cl_cond *c = &p->m->conds[i];
 
 		if (c->kind != CL_COND_SCHEMA)
 			continue;
-		if (p->m->conds[0].arg == CL_AFTER_LOCKS)
+		if (!of_era && p->m->conds[0].arg == CL_AFTER_LOCKS)
 			report_leases(p, cl_key_table(c->key));
 		if (!await_parts(p, c->key, upto)) {
 			p->out->outcome = CL_UNKNOWN;

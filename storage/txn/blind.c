@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/mutate.h"
 #include "cluster/chunk.h"
+#include "cluster/site.h"
 #include "storage/engine/prefetch.h"
 #include "storage/rows/history.h"
 
@@ -93,8 +94,10 @@ st_blind_writes_hold(struct st_prop *p)
 {
 	struct blind b = {.n = 0};
 
-	/* A restore of lost shards deletes the replaced chunks itself. */
-	if (p->m->n_conds && p->m->conds->kind == CL_COND_LOST)
+	/* A restore of lost shards deletes the replaced chunks itself, and a
+	 * standby replays their deletion. */
+	if ((p->m->n_conds && p->m->conds->kind == CL_COND_LOST) ||
+	    cl_propose_site_cond(p->m))
 		return true;
 	if (!st_history_has_large(p->node->history) ||
 	    mutate("blind_write_unchecked"))

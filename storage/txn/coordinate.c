@@ -219,7 +219,8 @@ is_for_sender(enum cl_refusal why)
 	return why == CL_REFUSE_CATALOG || why == CL_REFUSE_DROPPED ||
 	       why == CL_REFUSE_LEFT || why == CL_REFUSE_FULL ||
 	       why == CL_REFUSE_CORRUPT || why == CL_REFUSE_MEMORY ||
-	       why == CL_REFUSE_LOCKED || why == CL_REFUSE_LOST;
+	       why == CL_REFUSE_LOCKED || why == CL_REFUSE_LOST ||
+	       why == CL_REFUSE_READ_ONLY || why == CL_REFUSE_UNARCHIVED;
 }
 
 /* ---- one try ---- */

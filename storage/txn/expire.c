@@ -5,6 +5,7 @@
 #include "cluster/pending.h"
 #include "cluster/publication.h"
 #include "cluster/row.h"
+#include "cluster/site.h"
 #include "expr/outcome_row.h"
 #include "storage/raft/group.h"
 #include "storage/rows/extent.h"
@@ -158,7 +159,8 @@ st_expire(struct st_node *n, struct arena *a)
 
 	/* Its outcome row decides a schema change, however long ago that was.
 	 */
-	if (cl_pending_any(n->catalog.snap))
+	if (cl_pending_any(n->catalog.snap) ||
+	    cl_site_of(n->catalog.snap)->role != CL_SITE_PRIMARY)
 		return;
 	if (p && p->ranged && now > age) {
 		expire_ranges(n, a, p->n_slots, now - age);

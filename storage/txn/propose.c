@@ -9,6 +9,7 @@
 #include "cluster/event_log.h"
 #include "cluster/object_ids.h"
 #include "cluster/row.h"
+#include "cluster/site.h"
 #include "storage/engine/prefetch.h"
 #include "storage/raft/apply.h"
 #include "storage/raft/elect.h"
@@ -33,6 +34,7 @@
 #include "storage/txn/propose_int.h"
 #include "storage/txn/rowlocks.h"
 #include "storage/txn/settle.h"
+#include "storage/txn/site_gate.h"
 #include "storage/txn/tablelocks.h"
 #include "storage/txn/tenure.h"
 #include "storage/txn/unchanged.h"
@@ -221,7 +223,7 @@ st_prop_tables(const struct st_prop *p)
 	const struct cl_propose *m = p->m;
 	struct cl_span span = writable_span(p->group);
 	struct st_ownership shards = {.shards = NULL};
-	enum cl_refusal why = CL_REFUSE_NONE;
+	enum cl_refusal why = st_site_refusal(p);
 	const char *passed = NULL;
 
 	for (uint32_t i = 0; !why && i < m->n_conds + m->n_writes; i++) {
@@ -279,7 +281,8 @@ check_schemas(const struct st_prop *p)
 		const struct cl_cond *c = &p->m->conds[i];
 		const struct cl_table *t;
 
-		if (c->kind != CL_COND_SCHEMA || cl_cond_marks_drop(c))
+		if (c->kind != CL_COND_SCHEMA || cl_cond_marks_drop(c) ||
+		    cl_cond_is_site(c))
 			continue;
 		t = cl_catalog_table(
 		    p->node->catalog.snap, cl_key_table(c->key));
@@ -820,6 +823,9 @@ st_prop_stamp_floor(const struct st_prop *p)
 	cl_stamp floor = p->group->last_stamp, defined;
 	uint32_t last = 0;
 
+	if (!mutate("write_below_takeover"))
+		floor = cl_stamp_max(floor,
+		    (cl_stamp)cl_site_of(p->node->catalog.snap)->boundary);
 	if (p->m->after > floor && !mutate("commit_below_reads"))
 		floor = p->m->after;
 	for (uint32_t i = 0; i < p->m->n_writes; i++) {
@@ -987,7 +993,8 @@ st_prop_done(struct st_prop *p, enum cl_refusal *why)
 	bool pending = false;
 
 	if ((*why != CL_REFUSE_DROPPED && *why != CL_REFUSE_CATALOG &&
-		*why != CL_REFUSE_LEFT) ||
+		*why != CL_REFUSE_LEFT && *why != CL_REFUSE_READ_ONLY &&
+		*why != CL_REFUSE_UNARCHIVED) ||
 	    p->m->send < 2 ||
 	    (*why == CL_REFUSE_LEFT && mutate("result_left_behind")))
 		return false;

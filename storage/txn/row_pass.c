@@ -2,6 +2,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/key.h"
+#include "cluster/site.h"
 #include "storage/txn/rowlocks_int.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
@@ -189,6 +190,9 @@ may_meet_locks(
 	struct str table;
 
 	if (!st_rowlocks_count(n) && !n->rowlocks->n_barriers)
+		return false;
+	/* Locks from before a demotion must not hold up the replay. */
+	if (cl_propose_site_cond(m))
 		return false;
 	if (m->n_writes < BULK_WRITES || locks->n_wants > m->n_writes ||
 	    !list_empty(&locks->sets))

@@ -8,6 +8,7 @@
 #include "storage/txn/operation.h"
 #include "storage/txn/reach.h"
 #include "storage/txn/settle.h"
+#include "storage/txn/site_gate.h"
 
 #define WAIT_US 2000000u
 
@@ -138,7 +139,9 @@ end(struct ending *x)
 	enum cl_refusal why = CL_REFUSE_BUSY;
 
 	if (may_commit(x))
-		why = st_operation_decide(o, CL_APPLIED);
+		why = st_site_is_unarchived(o->p.node)
+			  ? CL_REFUSE_UNARCHIVED
+			  : st_operation_decide(o, CL_APPLIED);
 	if (!why || st_operation_known(o))
 		return;
 	if (why == CL_REFUSE_BUSY ||

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
+#include "cluster/site.h"
 #include "expr/func.h"
 #include "expr/name_settings.h"
 #include "expr/new_names.h"
@@ -72,7 +73,7 @@ has_work(const struct gw_worker *w)
 	const struct cl_catalog *c = gw_catalog_now(w->catalog);
 	size_t at = 0;
 
-	return c && cl_catalog_cluster(c) && !cl_catalog_is_mirror(c) &&
+	return c && cl_catalog_cluster(c) && !cl_catalog_is_read_only(c) &&
 	       (cl_catalog_cluster(c)->converting_from ||
 		   next_unbound(c, &(size_t){0}) || next_unverified(c, &at));
 }

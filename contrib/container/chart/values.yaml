@@ -117,3 +117,5 @@ restore:
   from: ""
   until: ""
   partial: false
+  # The name of a standby that keeps applying the archive in backup.archive.
+  standby: ""

@@ -420,7 +420,8 @@ data:
 
     # ---- monitoring ----
 
-    # The password passes through the environment, so no command line has it.
+    # The password passes through the environment, so no command line has it. A standby
+    # has its primary's role.
     provide_monitor_role() {
     	local password
     	[[ -s $MONITOR_PASSWORD_FILE ]] && ((${set[status.readyReplicas]:-0})) || return 0
@@ -429,7 +430,10 @@ data:
     	[[ $password != "$monitor_password" ]] || return 0
     	PASSWORD=$password sql <<-'END' || return
     		\getenv password PASSWORD
-    		SELECT to_regrole('skaidb_monitor') IS NULL AS missing \gset
+    		SELECT to_regrole('skaidb_monitor') IS NULL AS missing, pg_is_in_recovery() AS follows \gset
+    		\if :follows
+    		    \quit
+    		\endif
     		\if :missing
     		    CREATE ROLE skaidb_monitor LOGIN IN ROLE pg_monitor;
     		\endif
@@ -588,7 +592,7 @@ spec:
     metadata:
       labels: {app.kubernetes.io/name: "skaidb", app.kubernetes.io/component: controller}
       annotations:
-        skaidb/script: "84690fd529dae94c57c70c11e6a58569fc20ceb996716f9fdeb458b6adf4769f"
+        skaidb/script: "bfe94393b5d1a4168e8cc23b8823acd95238f0f6ebee572c523a26479d835529"
     spec:
       automountServiceAccountToken: true
       containers:

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/log_text.h"
 #include "cluster/leases.h"
+#include "cluster/site.h"
 #include "gateway/replication/client.h"
 #include "gateway/replication/owner.h"
 #include "gateway/session/services.h"
@@ -150,7 +151,7 @@ adopter_fiber(void *arg)
 		const struct cl_catalog *c = gw_catalog_now(w->catalog);
 
 		if (c && cl_kind_count(c, CL_TASK) &&
-		    !cl_catalog_is_mirror(c) && !w->draining &&
+		    !cl_catalog_is_read_only(c) && !w->draining &&
 		    world_mono_us(w->world) >= due_us) {
 			poll_tasks(w, a, watches);
 			due_us = world_mono_us(w->world) + POLL_US;

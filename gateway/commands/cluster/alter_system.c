@@ -84,6 +84,7 @@ check_option(
 	/* The session parameter of the same name knows the valid texts. */
 	if (item->kind == CONF_TEXT && gw_setting_name(NULL, x->name))
 		return gw_setting_check_base(p->arena, x->name, x->value);
+	x->value = gw_postgres_delay(p->arena, item, x->value);
 	x->unit_warning = conf_unit_warning(p->arena, item, x->value);
 	TRY(conf_check(p->arena, item, rule, &x->value, &number));
 	return check_connections(p, x->name, number);

@@ -1,5 +1,6 @@
 /* skaidb.skip_ids(): uses up ids, so that their reuse can be rehearsed. */
 #include "cluster/object_ids.h"
+#include "cluster/site.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/session/speculate.h"
 #include "gateway/settings/settings.h"
@@ -19,7 +20,7 @@ skip_shared(struct gw_session *s, struct arena *a, uint32_t n, uint32_t *left)
 	struct gw_stmt stmt = *gw_session_stmt(s);
 
 	if (n && (gw_settings_derived(gw_session_settings(s))->read_only ||
-		     cl_catalog_is_mirror(stmt.catalog)))
+		     cl_catalog_is_read_only(stmt.catalog)))
 		return ERR(a, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 		    "cannot execute skaidb.skip_ids() in a read-only "
 		    "transaction");

@@ -10,6 +10,7 @@
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/schema/table_options.h"
+#include "gateway/standby/requests.h"
 #include "gateway/worker/retry.h"
 #include "gateway/worker/worker.h"
 #include "upgrade/gateway/upgrade.h"
@@ -28,9 +29,14 @@ read_switch(struct arena *a, const struct sql_option *o, enum gw_flag *out)
 	return NULL;
 }
 
-static struct err *
-read_repair_after(
-    struct arena *a, const struct sql_option *o, uint32_t *seconds)
+#define MAX_LAG_MIN_S 2
+#define MAX_LAG_MAX_S 3600
+
+/* Returns false unless the value is off, which gives 0, or within the bounds.
+ */
+static bool
+read_seconds(struct arena *a, const struct sql_option *o, int64_t least,
+    int64_t most, uint32_t *seconds)
 {
 	struct str text = STR("");
 	int64_t us = 0;
@@ -40,15 +46,40 @@ read_repair_after(
 	else if (o->kind == SQL_OPT_INT)
 		text = str_c(arena_printf(a, "%lld", (long long)o->integer));
 	if (!str_ieq(text, STR("off")) &&
-	    (!conf_parse_duration(text, SECOND_US, &us) || us < SECOND_US ||
-		us / SECOND_US > CL_REPAIR_AFTER_MAX_S))
+	    (!conf_parse_duration(text, SECOND_US, &us) ||
+		us < least * SECOND_US || us / SECOND_US > most))
+		return false;
+	*seconds = (uint32_t)(us / SECOND_US);
+	return true;
+}
+
+static struct err *
+read_repair_after(
+    struct arena *a, const struct sql_option *o, uint32_t *seconds)
+{
+	if (!read_seconds(a, o, 1, CL_REPAIR_AFTER_MAX_S, seconds))
 		return err_hint(GW_OPTION_ERR(a, o,
 				    "repair_after must be off, or a time "
 				    "between 1 second and 365 days"),
 		    "Use a whole number and one of the units s, min, h and d, "
 		    "as in '10min'.");
-	*seconds = (uint32_t)(us / SECOND_US);
 	return NULL;
+}
+
+static struct err *
+set_max_lag(struct gw_portal *p, const struct sql_options *options,
+    const struct sql_option *o)
+{
+	uint32_t seconds;
+
+	if (options->n > 1)
+		return GW_OPTION_ERR(p->arena, o,
+		    "archive_max_lag must be set in a statement of its own");
+	if (!read_seconds(p->arena, o, MAX_LAG_MIN_S, MAX_LAG_MAX_S, &seconds))
+		return GW_OPTION_ERR(p->arena, o,
+		    "archive_max_lag must be off, or a time between 2 seconds "
+		    "and 1 hour");
+	return gw_request_max_lag(&p->stmt, p->arena, seconds * 1000);
 }
 
 static struct err *
@@ -119,6 +150,8 @@ set_options(struct gw_portal *p, const struct sql_options *options)
 		for (uint32_t k = 0; k < i; k++)
 			if (strcmp(o->name, options->items[k].name) == 0)
 				return gw_option_repeated(p->arena, o);
+		if (!o->space && strcmp(o->name, "archive_max_lag") == 0)
+			return set_max_lag(p, options, o);
 		TRY(read_option(p->arena, o, &change));
 	}
 	return gw_ddl_cluster(&p->stmt, p->arena, &change);
@@ -266,7 +299,19 @@ gw_util_cluster(struct gw_session *s, struct gw_portal *p)
 	case SQL_CLUSTER_ADD_NODE:
 		return add_node(p, c);
 	case SQL_CLUSTER_FEATURE_LEVEL:
+		TRY(gw_standbys_check_level(&p->stmt, p->arena, c->level));
 		return gw_upgrade_raise(p, c->level);
+	case SQL_CLUSTER_DEMOTE:
+		return gw_request_demotion(&p->stmt, p->arena);
+	case SQL_CLUSTER_PROMOTE:
+	case SQL_CLUSTER_PROMOTE_WITH_LOSS:
+		return gw_request_promotion(&p->stmt, p->arena,
+		    c->action == SQL_CLUSTER_PROMOTE_WITH_LOSS, WORLD_FOREVER,
+		    &(bool){false});
+	case SQL_CLUSTER_PROMOTE_WITHOUT_ARCHIVE:
+		return gw_promote_without_archive(&p->stmt, p->arena);
+	case SQL_CLUSTER_REJOIN:
+		return gw_request_rejoin(&p->stmt, p->arena);
 	}
 	UNREACHABLE();
 }

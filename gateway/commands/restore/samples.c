@@ -1,5 +1,6 @@
 #include "gateway/commands/restore/samples.h"
 
+#include "cluster/system_column.h"
 #include "expr/series/chunk.h"
 #include "expr/series/layout.h"
 
@@ -79,7 +80,7 @@ sort_sample(struct gw_samples *s, int64_t time, uint64_t chunk, struct str row)
 	(void)cl_row_head(row, &head);
 	s->key.len = 0;
 	ex_series_put_time(&s->key, s->in.table, time);
-	buf_be64(&s->key, ~head.stamp);
+	buf_be64(&s->key, ~cl_row_first_stamp(row, head.stamp));
 	buf_be64(&s->key, ~chunk);
 	return sql_sorter_add(s->sorter, buf_view(&s->key), &v);
 }

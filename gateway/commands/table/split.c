@@ -5,6 +5,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
+#include "cluster/site.h"
 #include "cluster/transfer.h"
 #include "cluster/zones.h"
 #include "gateway/commands/index/ddl_index.h"
@@ -298,7 +299,7 @@ check_call(struct gw_session *s, struct arena *a, const struct cl_object *o,
 		    "the number of shards must be between 1 and %u",
 		    CL_SPLIT_PARTS_MAX);
 	if (gw_settings_derived(gw_session_settings(s))->read_only ||
-	    cl_catalog_is_mirror(stmt->catalog))
+	    cl_catalog_is_read_only(stmt->catalog))
 		return ERR(a, ERRCODE_READ_ONLY_SQL_TRANSACTION,
 		    "cannot execute skaidb.split() in a read-only transaction");
 	return gw_speculation_refuse(s, a);

@@ -1,6 +1,7 @@
 /* What monitoring tools ask about a PostgreSQL server's log and control file.
  * A cluster has no single log, so its position is that of logical replication.
  */
+#include "cluster/site.h"
 #include "expr/record/record.h"
 #include "expr/scalar/system_types.h"
 #include "gateway/kv/snapshot.h"
@@ -35,9 +36,11 @@ BODY(current_lsn)
 	return NULL;
 }
 
-/* A witness cannot be paused. */
 BODY(replay_paused)
 {
+	struct gw_caller call;
+	bool paused;
+
 	UNUSED(args);
 	UNUSED(n);
 	if (!ctx->env || !ctx->env->standby)
@@ -46,8 +49,13 @@ BODY(replay_paused)
 			"recovery is not in progress"),
 		    "Recovery control functions can only be executed during "
 		    "recovery.");
-	*out = out->type == EX_BOOL ? val_bool(false)
-				    : val_str(EX_TEXT, STR("not paused"));
+	TRY(gw_caller_of(ctx, &call));
+	paused =
+	    cl_site_of(gw_catalog_now(gw_session_worker(call.session)->catalog))
+		->paused;
+	*out = out->type == EX_BOOL
+		   ? val_bool(paused)
+		   : val_str(EX_TEXT, str_c(paused ? "paused" : "not paused"));
 	return NULL;
 }
 

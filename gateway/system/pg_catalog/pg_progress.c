@@ -6,6 +6,7 @@
 #include "cluster/entry_table.h"
 #include "cluster/oid.h"
 #include "cluster/roles.h"
+#include "cluster/site.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/session/identity.h"
 #include "gateway/system/caller.h"
@@ -63,7 +64,7 @@ add_abandoned(struct arena *a, const struct cl_catalog *c,
 	struct cl_stored_task t;
 
 	if (!cl_stored_task_read(o, &t) || gw_tasks_have(all, t.id) ||
-	    cl_stored_task_is_foreign(c, &t) || cl_catalog_is_mirror(c))
+	    cl_stored_task_is_foreign(c, &t) || cl_catalog_is_read_only(c))
 		return;
 	all->items =
 	    arena_more(a, all->items, all->n_items, &cap, sizeof *all->items);

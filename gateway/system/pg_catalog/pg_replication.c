@@ -404,7 +404,12 @@ static const struct gw_relation relations[] = {
 	    "lag AS write_lag, lag AS flush_lag, lag AS replay_lag, "
 	    "0 AS sync_priority, 'async'::text AS sync_state, reply_time "
 	    "FROM skaidb.replication_slots s JOIN pg_stat_activity USING "
-	    "(pid)"},
+	    "(pid) "
+	    "UNION ALL SELECT NULL, NULL, NULL, name, NULL, NULL, NULL, NULL, "
+	    "NULL, 'streaming', replay_lsn, replay_lsn, replay_lsn, "
+	    "replay_lsn, lag, lag, lag, 0, 'async', reported "
+	    "FROM (SELECT *, lag_ms * interval '1 ms' AS lag "
+	    "FROM skaidb.standbys) s"},
     {.oid = 14750,
 	.schema = "skaidb",
 	.name = "replication_slots",

@@ -329,8 +329,6 @@ static const struct ex_func funcs[] = {
     COUNTER(3426, "db_checksum_failures"),
     MOMENT(3428, "db_checksum_last_failure"),
     MOMENT(2782, "last_autovacuum_time"),
-    FN_VOLATILE(3820, "pg_last_wal_receive_lsn", unknown, EX_PG_LSN),
-    FN_VOLATILE(3821, "pg_last_wal_replay_lsn", unknown, EX_PG_LSN),
     FN_VOLATILE(3800, "pg_current_logfile", unknown, EX_TEXT),
     FN_VOLATILE(3801, "pg_current_logfile", unknown, EX_TEXT, EX_TEXT),
     {FN_HEAD(3353, "pg_ls_logdir", EX_RECORD), FILE_COLUMNS},

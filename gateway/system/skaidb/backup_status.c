@@ -4,6 +4,7 @@
  *   started finished as_of rows bytes permille         varints
  *   gateway directory error                            varint length, UTF-8
  *   writing due schedule                               left out if unset
+ *   activity standbys                                  likewise
  *
  * A later release may append fields. */
 #include "gateway/system/skaidb/backup_status.h"
@@ -33,6 +34,8 @@ put_text(struct buf *b, struct str text)
 void
 gw_backup_status_encode(struct buf *b, const struct gw_backup_status *s)
 {
+	bool of_standbys = s->activity.len || s->standbys.len;
+
 	buf_u8(b, MAGIC);
 	buf_u8(b, FORMAT);
 	buf_u8(b, s->archive);
@@ -46,11 +49,15 @@ gw_backup_status_encode(struct buf *b, const struct gw_backup_status *s)
 	put_text(b, s->gateway);
 	put_text(b, s->directory);
 	put_text(b, s->error);
-	if (!s->writing && !s->schedule.len)
+	if (!s->writing && !s->schedule.len && !of_standbys)
 		return;
 	buf_u8(b, s->writing);
 	buf_varint(b, s->due_us);
 	put_text(b, s->schedule);
+	if (!of_standbys)
+		return;
+	put_text(b, s->activity);
+	buf_lenstr(b, s->standbys);
 }
 
 static uint64_t
@@ -93,6 +100,10 @@ gw_backup_status_decode(struct str note, struct gw_backup_status *out)
 		out->writing = number(&c, 1);
 		out->due_us = number(&c, TIME_MAX_US);
 		out->schedule = text(&c);
+	}
+	if (c.left) {
+		out->activity = text(&c);
+		out->standbys = cur_lenstr(&c);
 	}
 	return cur_ok(&c) && out->state >= GW_BACKUP_RUNNING;
 }

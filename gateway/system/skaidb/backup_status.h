@@ -33,6 +33,9 @@ struct gw_backup_status {
 	bool writing; /* other gateways are to leave the store to this job */
 	struct str schedule; /* empty, unless this is a scheduler */
 	uint64_t due_us;     /* of its next backup; 0: unknown */
+	/* From CL_FEATURE_STANDBY on. */
+	struct str activity; /* empty, unless this is a standby's job */
+	struct str standbys; /* of an archiver: struct cl_standby_report */
 };
 
 /* Whether the job's gateway, which last renewed the note so long ago, has

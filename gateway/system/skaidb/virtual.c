@@ -7,8 +7,8 @@
 
 static const struct sql_virtual *const all[] = {&gw_virtual_backups,
     &gw_virtual_groups, &gw_virtual_maintenance, &gw_virtual_ranges,
-    &gw_virtual_repairs, &gw_virtual_transactions, &gw_virtual_transitions,
-    &gw_virtual_txnlog};
+    &gw_virtual_repairs, &gw_virtual_standbys, &gw_virtual_transactions,
+    &gw_virtual_transitions, &gw_virtual_txnlog};
 
 static bool
 same(const char *a, const char *b)

@@ -77,6 +77,12 @@ add_row(
 	    s->error.len ? val_str(EX_TEXT, s->error) : val_null(EX_TEXT);
 	v[SCHEDULE] = val_null(EX_TEXT);
 	v[DUE] = gw_virtual_time(s->due_us);
+	if (s->activity.len) {
+		v[KIND] = val_str(EX_TEXT, STR("standby"));
+		v[PROGRESS] = val_null(EX_FLOAT8);
+		if (!silent && s->state == GW_BACKUP_RUNNING)
+			v[STATE] = val_str(EX_TEXT, s->activity);
+	}
 	if (s->schedule.len) {
 		v[KIND] = val_str(EX_TEXT, STR("schedule"));
 		v[SCHEDULE] = val_str(EX_TEXT, s->schedule);

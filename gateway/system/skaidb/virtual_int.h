@@ -11,6 +11,7 @@ extern const struct sql_virtual gw_virtual_groups;
 extern const struct sql_virtual gw_virtual_maintenance;
 extern const struct sql_virtual gw_virtual_ranges;
 extern const struct sql_virtual gw_virtual_repairs;
+extern const struct sql_virtual gw_virtual_standbys;
 extern const struct sql_virtual gw_virtual_transactions;
 extern const struct sql_virtual gw_virtual_transitions;
 extern const struct sql_virtual gw_virtual_txnlog;

@@ -65,47 +65,64 @@
  *   waits_for: string | null, eta_seconds: number | null}} Transition
  */
 /**
- * @typedef {{kind: 'backup' | 'archive' | 'schedule',
- *   state: 'running' | 'completed' | 'failed' | 'archiving' | 'retrying' | 'partial' | 'standby'
- *     | 'stopped' | 'waiting'
- *     | 'unreachable',
- *   gateway: string, directory: string, started: string, as_of: string | null, rows: number, bytes: number,
- *   progress: number | null, error: string | null, schedule: string | null, due: string | null}} Backup
+ * @typedef {{kind: 'backup' | 'archive' | 'schedule' | 'standby',
+ *   state: 'running' | 'completed' | 'failed' | 'archiving' | 'retrying' |
+ * 'partial' | 'standby' | 'stopped' | 'waiting' | 'unreachable' | 'applying' |
+ * 'paused' | 'promoting' | 'demoting' | 'displaced' | 'rejoining', gateway:
+ * string, directory: string, started: string, as_of: string | null, rows:
+ * number, bytes: number, progress: number | null, error: string | null,
+ * schedule: string | null, due: string | null}} Backup
  */
 /**
  * @typedef {{kind: 'subscription' | 'slot', name: string, database: string,
- *   state: 'startup' | 'copying' | 'catchup' | 'streaming' | 'failed' | 'lost' | 'disabled' | 'inactive',
- *   gateway: string | null, transactions: number, rows: number, tables: number | null,
- *   tables_copied: number | null, lag_seconds: number | null, error: string | null}} Stream
+ *   state: 'startup' | 'copying' | 'catchup' | 'streaming' | 'failed' | 'lost'
+ * | 'disabled' | 'inactive', gateway: string | null, transactions: number,
+ * rows: number, tables: number | null, tables_copied: number | null,
+ * lag_seconds: number | null, error: string | null}} Stream
  */
 /**
- * @typedef {TableName & {index: string | null, shard: number, start_key: string | null, end_key: string | null,
- *   bytes: number | null, load: number | null, nodes: string[], moving_to: number | null,
- *   sharding: string}} Shard
+ * @typedef {TableName & {index: string | null, shard: number, start_key: string
+ * | null, end_key: string | null, bytes: number | null, load: number | null,
+ * nodes: string[], moving_to: number | null, sharding: string}} Shard
  */
 /**
- * @typedef {{load: number, tables: (TableName & {load: number, shards: number})[],
- *   shards: (Shard & {leader: number | null})[]}} Load
+ * @typedef {{load: number, tables: (TableName & {load: number, shards:
+ * number})[], shards: (Shard & {leader: number | null})[]}} Load
  */
 /**
- * @typedef {{id: number, time: string, restore_to: string, category: string, command: string,
- *   objects: string | null, statement: string | null, user: string | null, role: string | null,
- *   database: string | null, client: string | null, application_name: string | null}} LoggedEvent
+ * @typedef {{id: number, time: string, restore_to: string, category: string,
+ * command: string, objects: string | null, statement: string | null, user:
+ * string | null, role: string | null, database: string | null, client: string |
+ * null, application_name: string | null}} LoggedEvent
  */
-/** @typedef {{name: string, value: string, default: string, source: string, description: string}} Setting */
-/** @typedef {{severity: string, message: string, detail?: string, hint?: string}} Notice */
 /**
- * @typedef {{error?: string, sqlstate?: string, detail?: string, hint?: string, context?: string,
- *   position?: number, outcome?: 'unknown', notices?: Notice[]}} Problem
+ * @typedef {{name: string, value: string, default: string, source: string,
+ * description: string}} Setting
  */
-/** @typedef {{columns?: string[], types?: string[], rows?: (string | null)[][], command?: string}} Result */
+/**
+ * @typedef {{severity: string, message: string, detail?: string, hint?:
+ * string}} Notice
+ */
+/**
+ * @typedef {{error?: string, sqlstate?: string, detail?: string, hint?: string,
+ * context?: string, position?: number, outcome?: 'unknown', notices?:
+ * Notice[]}} Problem
+ */
+/**
+ * @typedef {{columns?: string[], types?: string[], rows?: (string | null)[][],
+ * command?: string}} Result
+ */
 /** @typedef {Result & Problem & {more?: Result[]}} QueryAnswer */
-/** @typedef {{result?: Record<string, unknown>, notices?: Notice[]}} ActionAnswer */
+/**
+ * @typedef {{result?: Record<string, unknown>, notices?: Notice[]}}
+ * ActionAnswer
+ */
 /** @typedef {Record<string, string | null>} Row */
 /**
- * @typedef {{cluster: Cluster, load: Load, tables: {tables: Table[], notices?: Notice[]},
- *   transitions: {transitions: Transition[]}, shards: {shards: Shard[]}, backups: {backups: Backup[]},
- *   replication: {streams: Stream[]}, events: {events: LoggedEvent[]}, config: {settings: Setting[]}}} Pages
+ * @typedef {{cluster: Cluster, load: Load, tables: {tables: Table[], notices?:
+ * Notice[]}, transitions: {transitions: Transition[]}, shards: {shards:
+ * Shard[]}, backups: {backups: Backup[]}, replication: {streams: Stream[]},
+ * events: {events: LoggedEvent[]}, config: {settings: Setting[]}}} Pages
  */
 
 const CREDENTIALS = 'skaidb.credentials';

@@ -7,8 +7,22 @@ import { badge, empty, moment, note, table } from './widgets.js';
 
 /** @type {Record<Backup['state'], import('./widgets.js').Tone>} */
 const TONES = {
-  running: 'info', completed: 'good', failed: 'bad', archiving: 'good', retrying: 'bad',
-  standby: 'info', stopped: 'warn', waiting: 'good', unreachable: 'bad', partial: 'bad',
+	running : 'info',
+	completed : 'good',
+	failed : 'bad',
+	archiving : 'good',
+	retrying : 'bad',
+	standby : 'info',
+	stopped : 'warn',
+	waiting : 'good',
+	unreachable : 'bad',
+	partial : 'bad',
+	applying : 'good',
+	paused : 'warn',
+	promoting : 'info',
+	demoting : 'info',
+	displaced : 'bad',
+	rejoining : 'warn',
 };
 
 /** @param {Backup} b */

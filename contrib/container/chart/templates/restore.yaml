@@ -3,6 +3,7 @@
 {{- $own := dict "bootstrap" false "init_only" true "http_listen" "" "alias" $first
   "advertise" (printf "%s.%s-node:7433" $first .Release.Name)
   "restore" .Values.restore.from "restore_partial" .Values.restore.partial }}
+{{- with .Values.restore.standby }}{{ $_ := set $own "standby" . }}{{ end }}
 {{- with .Values.restore.until }}{{ $_ := set $own "until" . }}{{ end -}}
 automountServiceAccountToken: false
 {{ include "skaidb.pod" . }}
@@ -34,7 +35,10 @@ volumes:
 {{- end }}
 
 {{- with .Values.restore.from }}
-{{- if eq (trimSuffix "/" .) (trimSuffix "/" $.Values.backup.archive) }}
+{{- $follows := eq (trimSuffix "/" .) (trimSuffix "/" $.Values.backup.archive) }}
+{{- if and $.Values.restore.standby (not $follows) }}
+{{- fail "a standby needs the same address in restore.from and backup.archive" }}
+{{- else if and $follows (not $.Values.restore.standby) }}
 {{- fail "a restored cluster needs a new address in backup.archive" }}
 {{- end -}}
 # Restores into the first node's volume, and refuses one that has data. The controller
@@ -52,7 +56,7 @@ spec:
     spec:
       {{- include "skaidb.restorePod" $ | nindent 6 }}
 {{- else }}
-{{- if or .Values.restore.until .Values.restore.partial }}
-{{- fail "restore.until and restore.partial need restore.from" }}
+{{- if or .Values.restore.until .Values.restore.partial .Values.restore.standby }}
+{{- fail "restore.until, restore.partial and restore.standby need restore.from" }}
 {{- end }}
 {{- end }}

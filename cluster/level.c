@@ -197,6 +197,9 @@ cl_function_level(uint64_t id)
 
 	if (is_listed(geometry, sizeof geometry / sizeof *geometry, id))
 		return CL_FEATURE_GEOMETRY;
+	/* pg_wal_replay_pause, pg_wal_replay_resume and pg_promote. */
+	if (id == 3071 || id == 3072 || id == 3436)
+		return CL_FEATURE_STANDBY;
 	/* The ciphers and PGP functions of pgcrypto came with that level. */
 	if (id >= 2170000 && id <= 2170099)
 		return CL_FEATURE_POSTGRES_18;

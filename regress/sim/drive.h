@@ -147,7 +147,7 @@ uint64_t run_now(const struct run *r);
 void run_print_faults(const struct run *r, FILE *f);
 void run_free(struct run *r);
 
-/* Makes the invariants watch a fleet from its start, or anew. */
+/* Gives the fleet a new invariant checker, without any recorded state. */
 void run_watch(struct run *r, struct fleet *f);
 
 /* A mutant may hang or crash after a check has failed. */

@@ -382,5 +382,7 @@
 #define CL_FEATURE_DIRECT_QUERIES 12u
 /* struct cl_site, and the owners of an archive. */
 #define CL_FEATURE_STANDBY 12u
+/* Nodes know lock_all.asks_free. */
+#define CL_FEATURE_FREE_PERIODS 12u
 
 #endif

@@ -460,7 +460,7 @@ static struct cl_barrier barrier = {{"s", 1}, 2, 3, 4};
 static const struct cl_table_lock table_lock_msg = {
     {"s", 1}, 1, 2, 3, 4, 1, 6, 0};
 static const struct cl_lock_all lock_all_msg = {
-    {"s", 1}, 1, 2, {"\3", 1}, points, 1};
+    {"s", 1}, 1, 2, {"\3", 1}, points, 1, 0};
 static const struct cl_change_row change_row_msg = {
     1, 2, 3, {"s", 1}, 4, 5, 6, 7, {"k", 1}, {"p", 1}, 0};
 static const struct cl_draw draw_msg = {1, 2, 3, {"k", 1}, 4, 5, 6, 7, 8, 1};

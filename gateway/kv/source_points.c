@@ -1,5 +1,6 @@
 #include "gateway/kv/source_points.h"
 
+#include "base/mutate.h"
 #include "cluster/key.h"
 #include "cluster/row.h"
 #include "expr/table.h"
@@ -29,7 +30,7 @@ struct asking {
 	uint32_t n;
 	struct request *requests;
 	struct gw_route group; /* of the first point */
-	bool one_group;
+	bool one_group, asks_free;
 	struct cond answered;
 	uint64_t begun_us;
 };
@@ -248,16 +249,36 @@ send_lock(const struct asking *k, struct request *r, uint32_t savepoint)
 	    .savepoint = savepoint,
 	    .strengths = str_of(strengths, n),
 	    .points = r->read.points,
-	    .n_points = n};
+	    .n_points = n,
+	    .asks_free = k->asks_free};
 	gw_rowlocks_at(s->locks, r->member);
 	gw_call_begin(r->peer, &r->call, CL_MSG_LOCK_ALL, &r->lock);
 }
 
+/* Each leader's period ended before now. A tenth of it is the margin for the
+ * clocks' rates, as with leases. */
+static uint64_t
+free_since(const struct asking *k)
+{
+	uint64_t now = world_mono_us(k->stmt->worker->world), least = now;
+
+	for (const struct request *r = k->requests; r; r = r->next) {
+		const struct cl_rows *in = r->call.reply;
+
+		least = in->free_us < least ? in->free_us : least;
+	}
+	return mutate("locks_always_free") ? 0 : now - least / 10 * 9;
+}
+
 bool
 gw_points_lock(struct gw_stmt *s, struct arena *a, struct gw_point *points,
-    uint32_t n, struct sql_overlap *overlap)
+    uint32_t n, struct sql_overlap *overlap, uint64_t *free_since_us)
 {
-	struct asking k = {.stmt = s, .arena = a, .points = points, .n = n};
+	struct asking k = {.stmt = s,
+	    .arena = a,
+	    .points = points,
+	    .n = n,
+	    .asks_free = free_since_us != NULL};
 	bool may_hold = false;
 	uint32_t savepoint;
 
@@ -267,8 +288,11 @@ gw_points_lock(struct gw_stmt *s, struct arena *a, struct gw_point *points,
 	savepoint = gw_rowlocks_savepoint(s->locks);
 	for (struct request *r = k.requests; r; r = r->next)
 		send_lock(&k, r, savepoint);
-	if (collect(&k, overlap))
+	if (collect(&k, overlap)) {
+		if (free_since_us)
+			*free_since_us = free_since(&k);
 		return true;
+	}
 	/* The caller is about to wait for the locks in their usual order. */
 	for (const struct request *r = k.requests; r; r = r->next)
 		may_hold |= !reply_of(r) || !reply_of(r)->reason;

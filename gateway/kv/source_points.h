@@ -27,8 +27,9 @@ bool gw_points_read(struct gw_stmt *s, struct arena *a, struct gw_point *points,
     uint32_t n, struct sql_overlap *overlap);
 /* Takes n > 0 locks if all are free, and reads their rows. Returns false, with
  * none taken, otherwise. The caller records them with gw_rowlocks_have. Yields.
- */
+ * Unless `free_since_us` is NULL, it gets a time of the monotonic clock after
+ * which no other transaction has had a conflicting lock or write. */
 bool gw_points_lock(struct gw_stmt *s, struct arena *a, struct gw_point *points,
-    uint32_t n, struct sql_overlap *overlap);
+    uint32_t n, struct sql_overlap *overlap, uint64_t *free_since_us);
 
 #endif

@@ -17,6 +17,7 @@
 #include "gateway/settings/settings_checks.h"
 #include "gateway/system/dump.h"
 #include "gateway/system/relation.h"
+#include "gateway/txn/guess.h"
 #include "gateway/txn/temp_fields.h"
 #include "sql/access/need.h"
 #include "sql/ast/event_tag.h"
@@ -126,6 +127,7 @@ wall_clock(void *arg)
 {
 	struct gw_session *s = gw_session_of(arg);
 
+	gw_guesses_note_clock(s->ops.guesses);
 	return (int64_t)world_wall_us(s->world) - DT_UNIX_DAYS * DT_DAY;
 }
 

@@ -330,6 +330,7 @@ learn(const struct gw_speculation *sp, uint32_t most, bool kept)
 		pace->batch = pace->batch / 4 + GW_SPECULATION_STATEMENTS_MIN;
 		return;
 	}
+	pace->validates = state->validates;
 	pace->statements =
 	    (uint32_t)((sp->statements + sp->n_steps - 1) / sp->n_steps);
 	if (state->round_trips + sp->draws >= state->requests) {
@@ -399,6 +400,8 @@ run_batch(struct gw_session *s, struct arena *a, const struct sql_steps *steps,
 	catalog = cl_catalog_ref(gw_txn_catalog(s));
 	sp.fixed = fixed_snapshot(s, steps);
 	sp.guesses = gw_guesses_new(sp.arena, s->stmt, catalog, sp.fixed);
+	if (pace->validates && !sp.fixed)
+		gw_guesses_read_once(sp.guesses);
 	s->nesting.speculation = &sp;
 	e = run_passes(&sp, most, &kept);
 	s->nesting.speculation = NULL;

@@ -246,7 +246,7 @@ ask(const struct wanting *w, struct arena *a, struct sql_overlap *overlap)
 		    .if_absent =
 			w->wants[i].yields ||
 			(w->predicted && w->wants[i].lock > SQL_ROW_KEY_SHARE)};
-	if (!gw_points_lock(w->stmt, a, points, w->n, overlap))
+	if (!gw_points_lock(w->stmt, a, points, w->n, overlap, NULL))
 		return;
 	for (uint32_t i = 0; i < w->n; i++)
 		take_row(w->stmt->locks, &w->wants[i], &points[i]);

@@ -1,6 +1,7 @@
 /* The table source of statements that run speculatively. */
 #include "gateway/txn/guess_int.h"
 
+#include "base/mutate.h"
 #include "cluster/chunk.h"
 #include "cluster/row.h"
 #include "expr/exclusion/footprint.h"
@@ -30,6 +31,27 @@ gw_guesses_new(struct arena *a, const struct gw_stmt *s,
 	g->name = NEW(a, struct buf);
 	buf_init(g->name, a);
 	return g;
+}
+
+/* The snapshot is freed with the arena. */
+void
+gw_guesses_read_once(struct gw_guesses *g)
+{
+	struct gw_worker *w = g->outer->worker;
+
+	ASSERT(!g->fixed && !g->pass);
+	if (!gw_has_level(g->outer, CL_FEATURE_FREE_PERIODS))
+		return;
+	g->own = gw_snapshot_new(g->arena, w);
+	g->own->lazy = true;
+	g->own_us = world_mono_us(w->world);
+}
+
+void
+gw_guesses_note_clock(struct gw_guesses *g)
+{
+	if (g && !mutate("guess_older_than_clock"))
+		g->state.saw_clock = true;
 }
 
 void
@@ -119,6 +141,7 @@ table_of(
 		if (map_count(g->rows) || map_count(g->ranges))
 			return NULL;
 		g->fixed = s->snapshot;
+		g->own = NULL;
 	}
 	if (!t || t->version != what->table->version || !is_supported(t) ||
 	    s->consistency != CL_QUORUM)

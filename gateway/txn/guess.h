@@ -14,6 +14,9 @@ struct gw_guesses;
  * with `catalog`. `fixed` is the snapshot that those inherit, or NULL. */
 struct gw_guesses *gw_guesses_new(struct arena *a, const struct gw_stmt *s,
     const struct cl_catalog *catalog, struct gw_snapshot *fixed);
+/* Precedes the first pass of a batch without `fixed`. Its rows will come from
+ * one snapshot, which spares their validation if the locks stay free. */
+void gw_guesses_read_once(struct gw_guesses *g);
 /* Begins a pass, which forgets the answers and keeps the known rows. Its first
  * `fetches` unknown reads go to the nodes, and later ones are guessed. */
 void gw_guesses_begin(struct gw_guesses *g, uint32_t fetches);
@@ -28,6 +31,9 @@ bool gw_guesses_expect(
     struct gw_guesses *g, const struct cl_table *t, struct str key);
 /* The pass has left out a statement, so its later answers may be wrong. */
 void gw_guesses_doubt(struct gw_guesses *g);
+/* The pass has read the clock, so its reads must not be older than now. `g` may
+ * be NULL. */
+void gw_guesses_note_clock(struct gw_guesses *g);
 /* Abandons the speculation, and returns an error that unwinds the statements.
  */
 struct err *gw_guesses_abandon(struct gw_guesses *g, struct arena *a);
@@ -50,6 +56,8 @@ struct gw_guess_state {
 	bool rejected;        /* by gw_guesses_reject, and before any guess */
 	bool doubtful;        /* the pass has guessed a read */
 	bool contended;       /* a lock was taken, or its row had changed */
+	bool saw_clock;       /* by gw_guesses_note_clock */
+	bool validates;       /* it has row locks, and reads without them */
 	uint32_t requests;    /* that the pass would otherwise have sent */
 	uint32_t round_trips; /* of all passes */
 	uint32_t keys;        /* rows and ranges that the pass has used */

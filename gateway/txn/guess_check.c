@@ -43,6 +43,23 @@ has_room(struct gw_guesses *g, struct str value)
 	return g->value_bytes <= VALUE_BYTES_MAX;
 }
 
+static struct gw_stmt
+stmt_for_fetch(const struct gw_guesses *g)
+{
+	return stmt_for(g, g->own ? g->own : g->fixed);
+}
+
+/* A leader may refuse the batch's own snapshot. Returns whether the fetch is to
+ * be repeated without it, within the same deadline. */
+static bool
+drop_own_snapshot(struct gw_guesses *g, struct gw_stmt *s)
+{
+	if (!g->own || g->value_bytes > VALUE_BYTES_MAX)
+		return false;
+	g->own = s->snapshot = NULL;
+	return true;
+}
+
 /* ---- rows by key ---- */
 
 static struct gw_point *
@@ -63,11 +80,12 @@ gw_guess_fetch_rows(
     struct gw_guesses *g, struct gw_guess_row **rows, uint32_t n)
 {
 	struct gw_point *points = points_of(g->arena, rows, n);
-	struct gw_stmt s = stmt_for(g, g->fixed);
+	struct gw_stmt s = stmt_for_fetch(g);
 
 	g->state.round_trips++;
-	if (!gw_points_read(&s, g->arena, points, n, NULL))
-		return false;
+	while (!gw_points_read(&s, g->arena, points, n, NULL))
+		if (!drop_own_snapshot(g, &s))
+			return false;
 	for (uint32_t i = 0; i < n; i++) {
 		rows[i]->known = true;
 		rows[i]->value = points[i].value;
@@ -134,6 +152,7 @@ rows_hold(struct gw_guesses *g, struct gw_guess_row **rows,
 			continue;
 		rows[i]->known = true;
 		rows[i]->value = now[i].value;
+		g->own = NULL;
 		all = false;
 	}
 	return all;
@@ -286,9 +305,12 @@ bool
 gw_guess_fetch_ranges(
     struct gw_guesses *g, struct gw_guess_range **ranges, uint32_t n)
 {
-	struct gw_stmt s = stmt_for(g, g->fixed);
+	struct gw_stmt s = stmt_for_fetch(g);
 
-	return read_ranges(g, &s, ranges, n) != GW_GUESSES_FAILED;
+	while (read_ranges(g, &s, ranges, n) == GW_GUESSES_FAILED)
+		if (!drop_own_snapshot(g, &s))
+			return false;
+	return true;
 }
 
 /* ---- after a pass ---- */
@@ -309,11 +331,26 @@ selection_new(const struct gw_guesses *g)
 		NEW_N(g->arena, struct gw_guess_range *, g->n_used_ranges + 1)};
 }
 
+/* Whether the pass's answers agree with all that is known by now. */
+static bool
+agrees_with_known(struct gw_guesses *g)
+{
+	for (uint32_t i = 0; i < g->n_used_rows; i++) {
+		struct gw_guess_row *r = g->used_rows[i];
+
+		if (r->known && !row_holds(g, r, r->value))
+			return false;
+	}
+	for (uint32_t i = 0; i < g->n_used_ranges; i++)
+		if (g->used_ranges[i]->guess && g->used_ranges[i]->n_rows)
+			return false;
+	return true;
+}
+
 enum gw_verdict
 gw_guesses_fetch(struct gw_guesses *g, bool all)
 {
 	struct selection x = selection_new(g);
-	bool right = true;
 
 	for (uint32_t i = 0; i < g->n_used_rows; i++)
 		if (!g->used_rows[i]->known &&
@@ -325,19 +362,12 @@ gw_guesses_fetch(struct gw_guesses *g, bool all)
 	if ((x.n_rows && !gw_guess_fetch_rows(g, x.rows, x.n_rows)) ||
 	    (x.n_ranges && !gw_guess_fetch_ranges(g, x.ranges, x.n_ranges)))
 		return GW_GUESSES_FAILED;
-	for (uint32_t i = 0; i < g->n_used_rows; i++) {
-		struct gw_guess_row *r = g->used_rows[i];
-
-		right &= !r->known || row_holds(g, r, r->value);
-	}
-	for (uint32_t i = 0; i < g->n_used_ranges; i++)
-		right &=
-		    !g->used_ranges[i]->guess || !g->used_ranges[i]->n_rows;
-	return right ? GW_GUESSED_RIGHT : GW_GUESSED_WRONG;
+	return agrees_with_known(g) ? GW_GUESSED_RIGHT : GW_GUESSED_WRONG;
 }
 
+/* `free_since_us` is as for gw_points_lock, and stays unset without locks. */
 static enum gw_verdict
-take_locks(struct gw_guesses *g)
+take_locks(struct gw_guesses *g, uint64_t *free_since_us)
 {
 	struct selection x = selection_new(g);
 	struct gw_stmt s = stmt_for(g, NULL);
@@ -350,7 +380,8 @@ take_locks(struct gw_guesses *g)
 	g->locked = points_of(g->arena, x.rows, x.n_rows);
 	g->n_locked = x.n_rows;
 	g->state.round_trips++;
-	if (!gw_points_lock(&s, g->arena, g->locked, g->n_locked, NULL))
+	if (!gw_points_lock(
+		&s, g->arena, g->locked, g->n_locked, NULL, free_since_us))
 		return GW_GUESSES_FAILED;
 	return rows_hold(g, x.rows, g->locked, g->n_locked) ||
 		       mutate("guess_locked_unchecked")
@@ -385,14 +416,11 @@ read_again(struct gw_guesses *g, struct gw_stmt *s, const struct selection *x)
 	return v;
 }
 
-/* Reads what no lock protects from one new snapshot. The locks are held by
- * then, so all answers were true at that snapshot's time. */
-static enum gw_verdict
-validate_reads(struct gw_guesses *g)
+/* Selects the answers that no lock protects. */
+static struct selection
+unprotected(const struct gw_guesses *g)
 {
 	struct selection x = selection_new(g);
-	struct gw_stmt s;
-	enum gw_verdict v;
 
 	for (uint32_t i = 0; i < g->n_used_rows; i++)
 		if (may_change(&g->used_rows[i]->use))
@@ -400,11 +428,36 @@ validate_reads(struct gw_guesses *g)
 	for (uint32_t i = 0; i < g->n_used_ranges; i++)
 		if (g->used_ranges[i]->newest)
 			x.ranges[x.n_ranges++] = g->used_ranges[i];
-	if ((!x.n_rows && !x.n_ranges) || mutate("guess_reads_unchecked"))
-		return GW_GUESSED_RIGHT;
-	s = stmt_for(g, gw_snapshot_new(g->arena, g->outer->worker));
-	s.snapshot->lazy = !x.n_ranges || gw_rounds_are_costly(s.worker);
-	v = read_again(g, &s, &x);
+	return x;
+}
+
+/* Whether the batch's own snapshot has given all these answers. */
+static bool
+is_from_own_snapshot(struct gw_guesses *g, const struct selection *x)
+{
+	if (!g->own || g->state.saw_clock)
+		return false;
+	for (uint32_t i = 0; i < x->n_rows; i++)
+		if (!x->rows[i]->known)
+			return false;
+	for (uint32_t i = 0; i < x->n_ranges; i++)
+		if (!x->ranges[i]->known)
+			return false;
+	return agrees_with_known(g);
+}
+
+/* Reads them from one new snapshot. The locks are held by then, so all answers
+ * were true at that snapshot's time. */
+static enum gw_verdict
+validate_reads(struct gw_guesses *g, const struct selection *x)
+{
+	struct gw_stmt s =
+	    stmt_for(g, gw_snapshot_new(g->arena, g->outer->worker));
+	enum gw_verdict v;
+
+	g->own = NULL;
+	s.snapshot->lazy = !x->n_ranges || gw_rounds_are_costly(s.worker);
+	v = read_again(g, &s, x);
 	gw_snapshot_unref(s.snapshot);
 	return v;
 }
@@ -412,11 +465,19 @@ validate_reads(struct gw_guesses *g)
 enum gw_verdict
 gw_guesses_confirm(struct gw_guesses *g)
 {
-	enum gw_verdict v = take_locks(g);
+	const struct selection x = unprotected(g);
+	const bool reads = x.n_rows || x.n_ranges;
+	uint64_t free_since_us = UINT64_MAX;
+	enum gw_verdict v = take_locks(
+	    g, reads && is_from_own_snapshot(g, &x) ? &free_since_us : NULL);
 
 	g->state.contended = v != GW_GUESSED_RIGHT;
-	if (v == GW_GUESSED_RIGHT)
-		v = validate_reads(g);
+	g->state.validates = reads && g->n_locked;
+	/* Locks that were free since the own snapshot began could have been
+	 * taken then, so all answers were true at that snapshot's time. */
+	if (v == GW_GUESSED_RIGHT && reads && free_since_us >= g->own_us &&
+	    !mutate("guess_reads_unchecked"))
+		v = validate_reads(g, &x);
 	/* The newer rows do not belong to the fixed snapshot. */
 	return v == GW_GUESSED_WRONG && g->fixed ? GW_GUESSES_FAILED : v;
 }

@@ -53,6 +53,9 @@ struct gw_guesses {
 	const struct gw_stmt *outer;
 	const struct cl_catalog *catalog;
 	struct gw_snapshot *fixed; /* known rows are as of this, if set */
+	/* Otherwise they are as of this, if set, which began at that time. */
+	struct gw_snapshot *own;
+	uint64_t own_us;
 	struct map *rows, *ranges;
 	struct buf *name; /* scratch for their keys */
 	size_t key_bytes, value_bytes;

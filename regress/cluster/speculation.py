@@ -90,6 +90,35 @@ def a_run_of_statements_takes_few_round_trips() -> None:
                   "set transaction isolation level serializable; select")
 
 
+def fewest_reads(last: str) -> int:
+    """Of the calls of a function that locks one row and reads five. The first
+    calls teach the gateway and the leader what the next ones need."""
+    cluster.query("""
+        create or replace function priced() returns void language plpgsql as $$
+        declare x int; t timestamptz; begin
+            update item set n = n + 1 where id = 900; %s %s
+        end $$""" % ("select n into x from item where id = 901;" * 4, last))
+    c = cluster.connect()
+    cur = c.cursor()
+    cur.execute("set skaidb.trace = on")
+    seen = []
+    for _ in range(20):
+        c.notices.clear()
+        cur.execute("select priced()")
+        seen.append(sum("trace: read" in n for n in c.notices))
+    c.close()
+    return min(seen)
+
+
+@claim
+def a_run_reads_its_unlocked_rows_once() -> None:
+    """A row must be no older than a time that the function has seen."""
+    read = "select n into x from item where id = 901;"
+    once = fewest_reads(read)
+    check(once > 0, "the trace shows no read")
+    equal(fewest_reads("t := clock_timestamp(); " + read), once + 1)
+
+
 @claim
 def loops_take_few_round_trips() -> None:
     costs_at_most(10, loop(1, 500, "insert into line values (i, i)"))

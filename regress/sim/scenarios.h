@@ -153,7 +153,7 @@ extern const struct scenario scenario_retention;
 extern const struct scenario scenario_retire;
 extern const struct scenario scenario_rewrite;
 extern const struct scenario scenario_routines;
-extern const struct scenario scenario_speculation;
+extern const struct scenario scenario_speculation, scenario_read_once;
 extern const struct scenario scenario_search;
 extern const struct scenario scenario_search_resync;
 extern const struct scenario scenario_nearest;

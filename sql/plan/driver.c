@@ -15,6 +15,7 @@
 #include "sql/plan/methods.h"
 #include "sql/plan/nearest.h"
 #include "sql/plan/plan_vector.h"
+#include "sql/plan/point.h"
 #include "sql/plan/pushdown.h"
 #include "sql/rewrite/leakproof.h"
 
@@ -851,6 +852,9 @@ may_gain(
 
 	if (x->env->disabled & (SQL_METHOD_SORT | SQL_METHOD_HASHAGG))
 		return true;
+	/* A join of single rows has no order, and no rows to leave out. */
+	if (sql_is_point_join(x) && q == x->plan->points->query)
+		return false;
 	if (q->from->kind != SQL_FROM_REL || r->kind != SQL_REL_TABLE)
 		return g->wanted > 0;
 	if (!(g->wanted > 0) &&

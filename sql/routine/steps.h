@@ -14,6 +14,7 @@ struct sql_pace {
 	uint32_t penalty;    /* grows with each batch that fails */
 	bool scouts;    /* the guesses of the first pass tend to be wrong */
 	bool contended; /* the last batch has failed at its row locks */
+	bool validates; /* it has had both row locks and reads without them */
 	uint64_t seen;  /* optional steps: 1 + the nested statements so far */
 };
 

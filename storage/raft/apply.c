@@ -844,6 +844,7 @@ take_adoption(struct st_group *g, const struct st_entry *e)
 	    "placement=%u slot=%u table=%u from=%u", g->gid.placement,
 	    g->gid.slot, e->adopted[0].table, e->comes_from);
 	g->adopted_at = e->index;
+	g->adopted_us = world_mono_us(g->node->world);
 	/* The tables may have changed since they left. */
 	for (uint32_t i = 0; i < e->n_adopted; i++)
 		g->writes[e->adopted[i].table % ST_GROUP_WRITES]++;

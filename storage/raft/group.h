@@ -239,6 +239,7 @@ struct st_group {
 	struct st_drain drain;
 	uint64_t
 	    adopted_at; /* the last Adopt entry that this process applied */
+	uint64_t adopted_us; /* when it did */
 	/* The last arrival that a write has seen, and a catalog version that
 	 * has it (st_adopted_refuses). */
 	uint32_t arrival;

@@ -295,6 +295,7 @@ st_group_load(struct st_group *g)
 	st_group_move(g, ST_GROUP_LOADING);
 	g->arena = arena_new(g->node->arena, "group");
 	st_locks_init(&g->locks, g->arena);
+	g->locks.observer = &g->node->lock_observer;
 	e = load_group(g, s->arena, &corrupt);
 	if (!e) {
 		st_group_move(g, ST_GROUP_FOLLOWING);

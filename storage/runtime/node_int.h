@@ -15,6 +15,7 @@
 #include "storage/runtime/audience.h"
 #include "storage/runtime/hooks.h"
 #include "storage/state/ids.h"
+#include "storage/state/locks.h"
 #include "storage/state/timeline.h"
 
 #define ST_NODE_MAGIC 0x53544e44u
@@ -144,6 +145,7 @@ struct st_node {
 	struct st_log log;
 	struct map *groups; /* by placement and slot */
 	struct st_rowlocks *rowlocks;
+	struct st_lock_observer lock_observer; /* of all its lock tables */
 	bool offers_locks; /* it is stopping, but members may still connect */
 	struct st_analyses *analyses;   /* runtime/analyses.h */
 	struct st_row_heads *row_heads; /* change_row.c; NULL before its use */

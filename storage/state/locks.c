@@ -782,6 +782,11 @@ st_locks_release(struct st_locks *l, struct st_lock_req *req)
 {
 	if (!req->queued)
 		return;
+	if (l->observer && l->observer->active && !req->probe) {
+		if (req->list && !req->wants)
+			list_wants(l);
+		l->observer->released(l->observer->arg, req);
+	}
 	req->queued = false;
 	list_del(&req->wait);
 	for (uint32_t i = 0; i < req->n; i++)

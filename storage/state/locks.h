@@ -81,6 +81,7 @@ struct st_lock_req {
 	 * queues ahead of the requests that began later. */
 	uint64_t since_us;
 	bool first; /* it queues ahead of all waiters without this flag */
+	bool probe; /* it only waits for others, so no observer learns of it */
 	/* Called by st_locks_release of another when this one is granted. */
 	void (*granted)(struct st_lock_req *req);
 	/* Set while it is unlisted; calls st_lock_req_init, without yielding.
@@ -92,8 +93,17 @@ struct st_lock_req {
 	cl_stamp committed;
 };
 
+/* While it is active, it learns of each request that is about to be released.
+ * Only one that covers a range of keys can still be unlisted then. */
+struct st_lock_observer {
+	bool active;
+	void (*released)(void *arg, const struct st_lock_req *req);
+	void *arg;
+};
+
 struct st_locks {
 	struct arena *arena;
+	const struct st_lock_observer *observer; /* or NULL */
 	struct list *buckets;
 	uint32_t n_buckets; /* a power of two */
 	uint32_t n_wants;   /* a run or an unlisted request counts as one */

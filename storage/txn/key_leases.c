@@ -252,6 +252,16 @@ st_key_leases_await(struct st_node *n, struct str key)
 			 table_of(n, cl_key_table(key))->inherited));
 }
 
+bool
+st_key_leases_recent(struct st_node *n, struct str key)
+{
+	const struct table *t = table_of(n, cl_key_table(key));
+	cl_stamp end = cl_stamp_max(
+	    t->end ? cl_stamp_min(t->end, *end_of(n, key)) : 0, t->inherited);
+
+	return end && end + CL_KEY_LEASE >= st_now(n);
+}
+
 cl_stamp
 st_key_leases_next(const struct st_node *n, uint32_t *table)
 {

@@ -33,6 +33,9 @@ cl_stamp st_key_leases_outlast(
 void st_key_leases_await(struct st_node *n, struct str key);
 /* The same for all keys of a table that is locked. */
 void st_key_leases_await_table(struct st_node *n, uint32_t table);
+/* Whether a lease on the key may have been valid during the last CL_KEY_LEASE.
+ */
+bool st_key_leases_recent(struct st_node *n, struct str key);
 /* Advances *table to the next id, modulo a constant, that has leases. Returns
  * their end, or 0 if there is no such id. */
 cl_stamp st_key_leases_next(const struct st_node *n, uint32_t *table);

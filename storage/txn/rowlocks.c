@@ -13,6 +13,7 @@
 #include "storage/txn/known.h"
 #include "storage/txn/lock_transfer.h"
 #include "storage/txn/lockmgr.h"
+#include "storage/txn/releases.h"
 #include "storage/txn/settle.h"
 #include "storage/txn/tablelocks.h"
 #include "storage/txn/tenure.h"
@@ -29,6 +30,8 @@ st_rowlocks_open(struct st_node *n)
 	struct st_rowlocks *r = NEW(n->arena, struct st_rowlocks);
 
 	st_locks_init(&r->locks, n->arena);
+	r->locks.observer = &n->lock_observer;
+	r->releases = st_releases_new(n);
 	for (size_t i = 0; i < ST_HOLDER_LISTS; i++)
 		list_init(&r->holders[i]);
 	for (size_t i = 0; i < ST_BARRIER_LISTS; i++)
@@ -134,6 +137,7 @@ shrink_set(struct st_node *n, struct cl_key_set *set, uint32_t savepoint)
 
 	cl_key_set_rollback(set, savepoint);
 	n->rowlocks->n_hashes -= before - cl_key_set_count(set);
+	st_releases_note_all(n);
 	st_locks_reconsider(&n->rowlocks->locks);
 }
 
@@ -585,7 +589,7 @@ let_finish(struct st_granting *x, struct arena *a, uint64_t until_us)
 		const struct cl_point *p = &x->points[i];
 		struct st_group *g = st_group_find(n, p->placement, p->slot);
 		struct st_lock_want *want;
-		struct st_lock_req req = {0};
+		struct st_lock_req req = {.probe = true};
 		struct cond granted;
 		bool got;
 
@@ -1081,6 +1085,8 @@ st_lock_all_serve(struct st_node *n, struct arena *a,
 			escalate(n, h, held[i], &all, out);
 	if (!e && !out->reason)
 		give_tokens(&granting, h, out);
+	if (!e && !out->reason && m->asks_free)
+		out->free_us = st_releases_free_us(&granting);
 	while ((e || out->reason) && n_held)
 		let_go(n, h, held[--n_held]);
 	st_holder_leave(n, h);

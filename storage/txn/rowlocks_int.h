@@ -98,6 +98,7 @@ struct st_rowlocks {
 	struct cond barrier_removed;
 	struct st_lockmgr *manager;
 	struct st_watches *watches;
+	struct st_releases *releases;
 	struct st_key_leases *leases;
 	struct st_drivers *drivers;
 	/* exclusion_locks.c */

@@ -8,6 +8,7 @@
 #include "storage/runtime/catalog.h"
 #include "storage/txn/deadlock.h"
 #include "storage/txn/key_leases.h"
+#include "storage/txn/releases.h"
 
 /* A new barrier polls for the end of the writers that were there first. */
 #define POLL_MIN_US 500u
@@ -469,6 +470,7 @@ st_barriers_remove(struct st_node *n, struct st_holder *h, uint32_t savepoint)
 		n->rowlocks->n_barriers--;
 		h->n_barriers--;
 	}
+	st_releases_note_all(n);
 	cond_broadcast(&n->rowlocks->barrier_removed);
 }
 

@@ -127,7 +127,7 @@ wall_clock(void *arg)
 {
 	struct gw_session *s = gw_session_of(arg);
 
-	gw_guesses_note_clock(s->ops.guesses);
+	gw_guesses_must_validate(s->ops.guesses);
 	return (int64_t)world_wall_us(s->world) - DT_UNIX_DAYS * DT_DAY;
 }
 

@@ -234,9 +234,12 @@ static enum gw_verdict
 draw(struct gw_speculation *sp)
 {
 	struct gw_stmt own = *sp->session->stmt;
-
-	return gw_sequence_guesses_draw(
+	enum gw_verdict v = gw_sequence_guesses_draw(
 	    &sp->sequences, &own, sp->arena, &sp->draws);
+
+	if (sp->draws)
+		gw_guesses_must_validate(sp->guesses);
+	return v;
 }
 
 /* Applications rely on sequence values being drawn in the order in which a row

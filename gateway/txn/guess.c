@@ -48,10 +48,10 @@ gw_guesses_read_once(struct gw_guesses *g)
 }
 
 void
-gw_guesses_note_clock(struct gw_guesses *g)
+gw_guesses_must_validate(struct gw_guesses *g)
 {
-	if (g && !mutate("guess_older_than_clock"))
-		g->state.saw_clock = true;
+	if (g && !mutate("guess_never_validated"))
+		g->own = NULL;
 }
 
 void
@@ -124,6 +124,11 @@ gw_guesses_admit(
 			return gw_guesses_reject(g, a);
 		if (r)
 			r->use.writes = true;
+		/* The transaction has locked this row earlier. An INSERT of its
+		 * key may have passed that lock since the snapshot began. */
+		if (w[i].kind != SQL_INSERT &&
+		    (!r || r->use.pass != g->pass || !r->use.lock))
+			gw_guesses_must_validate(g);
 	}
 	return NULL;
 }

@@ -31,9 +31,9 @@ bool gw_guesses_expect(
     struct gw_guesses *g, const struct cl_table *t, struct str key);
 /* The pass has left out a statement, so its later answers may be wrong. */
 void gw_guesses_doubt(struct gw_guesses *g);
-/* The pass has read the clock, so its reads must not be older than now. `g` may
- * be NULL. */
-void gw_guesses_note_clock(struct gw_guesses *g);
+/* The batch has seen a value that orders it after its own snapshot, such as the
+ * time. `g` may be NULL. */
+void gw_guesses_must_validate(struct gw_guesses *g);
 /* Abandons the speculation, and returns an error that unwinds the statements.
  */
 struct err *gw_guesses_abandon(struct gw_guesses *g, struct arena *a);
@@ -56,7 +56,6 @@ struct gw_guess_state {
 	bool rejected;        /* by gw_guesses_reject, and before any guess */
 	bool doubtful;        /* the pass has guessed a read */
 	bool contended;       /* a lock was taken, or its row had changed */
-	bool saw_clock;       /* by gw_guesses_note_clock */
 	bool validates;       /* it has row locks, and reads without them */
 	uint32_t requests;    /* that the pass would otherwise have sent */
 	uint32_t round_trips; /* of all passes */

@@ -49,12 +49,12 @@ stmt_for_fetch(const struct gw_guesses *g)
 	return stmt_for(g, g->own ? g->own : g->fixed);
 }
 
-/* A leader may refuse the batch's own snapshot. Returns whether the fetch is to
- * be repeated without it, within the same deadline. */
+/* A leader may have refused the batch's own snapshot. Returns whether the fetch
+ * is to be repeated without it, within the same deadline. */
 static bool
 drop_own_snapshot(struct gw_guesses *g, struct gw_stmt *s)
 {
-	if (!g->own || g->value_bytes > VALUE_BYTES_MAX)
+	if (!g->own || world_mono_us(s->worker->world) >= s->end_us)
 		return false;
 	g->own = s->snapshot = NULL;
 	return true;
@@ -308,7 +308,7 @@ gw_guess_fetch_ranges(
 	struct gw_stmt s = stmt_for_fetch(g);
 
 	while (read_ranges(g, &s, ranges, n) == GW_GUESSES_FAILED)
-		if (!drop_own_snapshot(g, &s))
+		if (!g->own || !g->own->outdated || !drop_own_snapshot(g, &s))
 			return false;
 	return true;
 }
@@ -435,7 +435,7 @@ unprotected(const struct gw_guesses *g)
 static bool
 is_from_own_snapshot(struct gw_guesses *g, const struct selection *x)
 {
-	if (!g->own || g->state.saw_clock)
+	if (!g->own)
 		return false;
 	for (uint32_t i = 0; i < x->n_rows; i++)
 		if (!x->rows[i]->known)

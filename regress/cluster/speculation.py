@@ -90,33 +90,41 @@ def a_run_of_statements_takes_few_round_trips() -> None:
                   "set transaction isolation level serializable; select")
 
 
-def fewest_reads(last: str) -> int:
+def fewest_reads(extra: str = "", earlier: str = "select", rival: str = "") -> int:
     """Of the calls of a function that locks one row and reads five. The first
     calls teach the gateway and the leader what the next ones need."""
     cluster.query("""
         create or replace function priced() returns void language plpgsql as $$
         declare x int; t timestamptz; begin
             update item set n = n + 1 where id = 900; %s %s
-        end $$""" % ("select n into x from item where id = 901;" * 4, last))
+        end $$""" % (extra, "select n into x from item where id = 901;" * 5))
     c = cluster.connect()
     cur = c.cursor()
     cur.execute("set skaidb.trace = on")
     seen = []
     for _ in range(20):
+        if rival:
+            cluster.query(rival)
+        cur.execute("begin; " + earlier)
         c.notices.clear()
         cur.execute("select priced()")
         seen.append(sum("trace: read" in n for n in c.notices))
+        cur.execute("commit")
     c.close()
-    return min(seen)
+    return min(seen[5:])
 
 
 @claim
 def a_run_reads_its_unlocked_rows_once() -> None:
-    """A row must be no older than a time that the function has seen."""
-    read = "select n into x from item where id = 901;"
-    once = fewest_reads(read)
-    check(once > 0, "the trace shows no read")
-    equal(fewest_reads("t := clock_timestamp(); " + read), once + 1)
+    """It reads them again if it has seen a later time or sequence value, or if
+    an INSERT may have passed a row that it had only locked."""
+    equal(fewest_reads(), 1)
+    equal(fewest_reads("t := clock_timestamp();"), 2)
+    equal(fewest_reads("update item set n = n + 1 where id = 902;",
+                       "select from item where id = 902 for update"), 2)
+    draw = "nextval('audit_id_seq')"
+    check(fewest_reads(f"x := {draw};", rival=f"select {draw}") >= 2,
+          "the rows were read only before the draw")
 
 
 @claim

@@ -1,7 +1,7 @@
 /*
  * A batch keeps the reads of its snapshot if its row lock has been free since
- * that snapshot began (doc/internals/speculation.md).  A rival excludes the
- * batch in one of three ways, and changes a row that the batch only reads.
+ * that snapshot began (doc/internals/speculation.md).  A rival precedes the
+ * batch in one of four ways, and changes a row that the batch only reads.
  *
  * Each rule has a name here and is in force unless the model is made with -D and
  * that name; README.md says what each stands for.
@@ -70,12 +70,26 @@ inline table_locker()
 	}
 }
 
+/* It changes the row, and then runs ON CONFLICT DO NOTHING on the batch's. */
+inline skipping_insert()
+{
+	atomic { changes++; now++ };
+	atomic {
+		!batch_lock -> before++;
+#ifndef LOOKS_UNRECORDED
+		release();
+#endif
+		now++
+	}
+}
+
 active proctype rival()
 {
 	if
 	:: row_locker()
 	:: single_statement()
 	:: table_locker()
+	:: skipping_insert()
 	fi
 }
 

@@ -99,6 +99,34 @@ a_conflicting_row_lock_ends_the_period(void)
 }
 
 static void
+look_body(struct rig *r)
+{
+	struct node_rig *nr = start(r);
+	const char session[16] = {'l'};
+	struct cl_point point = {.placement = CL_PLACEMENT_DEFAULT, .epoch = 1};
+	struct cl_rows out;
+
+	point.key = nr_key(nr, table, ROW, &point.slot);
+	CHECK(!st_lock_serve(nr->node, r->arena,
+	    &(struct cl_lock){.session = str_of(session, sizeof session),
+		.age = ++age,
+		.mode = CL_LOCK_PEEK,
+		.strength = CL_ROW_SHARE,
+		.points = &point,
+		.n_points = 1},
+	    0, world_mono_us(nr->node->world) + SECOND, &out));
+	CHECK(!out.reason && !st_rowlocks_count(nr->node));
+	CHECK(was_just_released(nr, CL_ROW_UPDATE));
+	nr_node_stop(nr);
+}
+
+static void
+a_look_for_a_writer_ends_the_period(void)
+{
+	run(look_body);
+}
+
+static void
 rely(void *nr)
 {
 	CHECK(NR_DO(nr, .table = table, .id = ROW, .cond = CL_COND_PRESENT,
@@ -218,6 +246,8 @@ CU_MAIN("releases",
 	a_conflicting_row_lock_ends_the_period},
     {"a_commit_without_row_locks_ends_the_period",
 	a_commit_without_row_locks_ends_the_period},
+    {"a_look_for_a_writer_ends_the_period",
+	a_look_for_a_writer_ends_the_period},
     {"other_keys_do_not_hide_a_release", other_keys_do_not_hide_a_release},
     {"a_lock_on_any_table_ends_the_period",
 	a_lock_on_any_table_ends_the_period},

@@ -82,6 +82,17 @@ st_releases_note_all(struct st_node *n)
 		n->rowlocks->releases->all_us = world_mono_us(n->world);
 }
 
+void
+st_releases_note_look(struct st_node *n, const struct cl_lock *m)
+{
+	if (!n->lock_observer.active || mutate("look_unrecorded"))
+		return;
+	for (uint32_t i = 0; i < m->n_points; i++)
+		note(n->rowlocks->releases,
+		    XXH3_64bits(m->points[i].key.p, m->points[i].key.len),
+		    world_mono_us(n->world));
+}
+
 static void
 keep_recording(struct st_releases *r, uint64_t now)
 {

@@ -14,6 +14,10 @@
 struct st_releases *st_releases_new(struct st_node *n);
 /* Counts as a release of every key. */
 void st_releases_note_all(struct st_node *n);
+/* For a request that only looks for the writers of these rows. It takes no
+ * lock, but would have waited for an earlier write, so it counts as a release.
+ */
+void st_releases_note_look(struct st_node *n, const struct cl_lock *m);
 /* Returns a lower bound of the microseconds for which no other transaction has
  * had a conflicting lock or write on the rows. Follows st_granting_end without
  * a yield. */

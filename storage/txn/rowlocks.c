@@ -933,6 +933,8 @@ st_lock_serve(struct st_node *n, struct arena *a, const struct cl_lock *m,
 	    (mode_of(m) == CL_LOCK_AWAIT && m->n_points != 1) ||
 	    cl_row_lock_of(m->strength) > CL_ROW_UPDATE)
 		return malformed(a);
+	if (mode_of(m) == CL_LOCK_PEEK || mode_of(m) == CL_LOCK_AWAIT)
+		st_releases_note_look(n, m);
 	if (mode_of(m) == CL_LOCK_PEEK) {
 		TRY(check_leading(n, a, m, catalog, deadline_us, out));
 		return out->reason

@@ -6,10 +6,10 @@
 static const char *const definitions[] = {
     "CREATE TABLE IF NOT EXISTS turn (k int PRIMARY KEY, n bigint)",
     "CREATE TABLE IF NOT EXISTS price (k int PRIMARY KEY, n bigint)",
-    "CREATE TABLE IF NOT EXISTS change (k int, turn bigint, price bigint, "
-    "PRIMARY KEY (k, price))",
-    "CREATE TABLE IF NOT EXISTS sale (k int, turn bigint, price bigint, "
-    "PRIMARY KEY (k, turn))",
+    /* Without keys: a transaction that has lost its lock may repeat a turn
+     * before its COMMIT fails. */
+    "CREATE TABLE IF NOT EXISTS change (k int, turn bigint, price bigint)",
+    "CREATE TABLE IF NOT EXISTS sale (k int, turn bigint, price bigint)",
     "INSERT INTO turn VALUES (0, 0), (1, 0) ON CONFLICT DO NOTHING",
     "INSERT INTO price SELECT g, 0 FROM generate_series(0, 9) g "
     "ON CONFLICT DO NOTHING",
@@ -61,6 +61,11 @@ check(struct client *c)
 {
 	struct sim_pg_result r;
 
+	if (client_insist(c, &r,
+		"SELECT turn FROM sale GROUP BY k, turn HAVING count(*) > 1") &&
+	    r.n_rows)
+		run_fail(c->run, "two sales have turn %.*s",
+		    STR_FMT(sim_pg_value(&r, 0, 0)));
 	if (client_insist(c, &r,
 		"SELECT turn FROM (SELECT turn, price, sold, max(price) FILTER "
 		"(WHERE NOT sold) OVER (PARTITION BY k ORDER BY turn, sold "

@@ -79,7 +79,10 @@ def the_drill_of_a_standby_runs():
     with Page("standby") as p:
         p.sh(p.take("--dir east"))
         p.wait_until("select state from skaidb.backups", [("archiving",)])
-        for step in "--standby west", "DEMOTE", "--stop", "--dir west --port":
+        for step in "--standby west", "DEMOTE":
+            p.sh(p.take(step))
+        p.wait_until("select count(*) from orders", [(2,)])
+        for step in "--stop", "--dir west --port":
             p.sh(p.take(step))
         wait_for(lambda: ask(p.port + 5, "select pg_is_in_recovery()") == [(True,)], 60,
                  "the lost site is displaced")

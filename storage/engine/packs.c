@@ -132,8 +132,9 @@ st_retire_marker(
 /* ---- keys that no pack covers ----
  *
  * The search for a pack walks over the deleted keys that follow, which can be
- * many at the end of a table or of a queue. So a thread remembers what such
- * searches have found. Only a new pack can cover those keys later. */
+ * many at the end of a table or of a queue, and over the keys that its snapshot
+ * lacks. So a thread remembers what such searches have found. Only a new pack
+ * can cover those keys later, and another job's only in a later snapshot. */
 
 static struct clear_range *
 set_of(struct st_packer *x, enum kv_file f, struct str key)
@@ -144,9 +145,12 @@ set_of(struct st_packer *x, enum kv_file f, struct str key)
 static bool
 has_key(const struct clear_range *r, enum kv_file f, struct str key)
 {
+	struct str from = str_of(r->from, r->from_len);
+
 	return r->from_len && r->file == f &&
 	       memcmp(r->from, key.p, ID_BYTES) == 0 &&
-	       str_cmp(str_of(r->from, r->from_len), key) <= 0 &&
+	       str_cmp(from, key) <= 0 &&
+	       !(r->is_cut && str_has_prefix(key, from)) &&
 	       str_cmp(key, str_of(r->to, r->to_len)) < r->has_end;
 }
 
@@ -162,7 +166,8 @@ st_key_may_be_packed(struct st_packer *x, enum kv_file f, struct str key)
 	set = set_of(x, f, key);
 	packed_at = atomic_load(&x->packs->packed_at[st_id_class(key.p)]);
 	for (struct clear_range *r = set; r < set + CLEAR_WAYS; r++) {
-		if (r->begun < packed_at)
+		if (r->begun < packed_at && (r->attempt != x->attempt ||
+						mutate("own_search_forgotten")))
 			r->from_len = 0;
 		if (has_key(r, f, key)) {
 			if (r->uses < UINT8_MAX)
@@ -179,9 +184,12 @@ st_note_clear(struct st_packer *x, enum kv_file f, struct str key,
 {
 	struct clear_range *set = set_of(x, f, key), *least = set;
 	size_t kept = end.len < CLEAR_KEY_BYTES ? end.len : CLEAR_KEY_BYTES;
+	bool is_cut = key.len > CLEAR_KEY_BYTES;
 
-	if (key.len > CLEAR_KEY_BYTES || kv_failed(x->kv))
+	if (kv_failed(x->kv))
 		return;
+	if (is_cut)
+		key.len = CLEAR_KEY_BYTES;
 	for (struct clear_range *r = set; r < set + CLEAR_WAYS; r++) {
 		r->uses = r->from_len && r->uses ? (uint8_t)(r->uses - 1) : 0;
 		if (r->uses < least->uses || !r->from_len)
@@ -191,7 +199,9 @@ st_note_clear(struct st_packer *x, enum kv_file f, struct str key,
 	    .to_len = (uint8_t)kept,
 	    .file = (uint8_t)f,
 	    .has_end = has_end,
-	    .begun = x->begun};
+	    .is_cut = is_cut,
+	    .begun = x->begun,
+	    .attempt = x->attempt};
 	memcpy(least->from, key.p, key.len);
 	memcpy(least->to, end.p, kept);
 }
@@ -240,6 +250,7 @@ st_packer_begin(struct st_packer *x, struct kv *kv)
 		return;
 	kv->ops = &st_packed_ops;
 	x->kv = kv;
+	x->attempt++;
 	x->records_packed = x->packs_changed = x->n_spans = 0;
 	x->encoded = (struct buf){.len = 0};
 	x->idle = NULL;

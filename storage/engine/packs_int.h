@@ -70,7 +70,8 @@ struct clear_range {
 	uint8_t from_len, to_len; /* from_len 0: unused */
 	uint8_t file, uses;
 	bool has_end; /* `to` belongs to it */
-	uint64_t begun;
+	bool is_cut;  /* the keys that begin with `from` do not */
+	uint64_t begun, attempt;
 };
 
 struct draft_record {
@@ -131,7 +132,8 @@ struct st_packer {
 
 	/* Of the attempt. Buffers are in its scratch arena. */
 	struct kv *kv;
-	uint64_t begun; /* the clock before its snapshot */
+	uint64_t attempt; /* its number in this thread */
+	uint64_t begun;   /* the clock before its snapshot */
 	uint64_t records_packed, packs_changed;
 	bool edits;
 	struct list link; /* in packs->committing, if `validated` */

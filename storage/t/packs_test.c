@@ -9,7 +9,7 @@
 #include "storage/engine/checksums.h"
 #include "storage/engine/kv.h"
 #include "storage/engine/pack.h"
-#include "storage/engine/packs.h"
+#include "storage/engine/packs_int.h"
 #include "storage/t/rig.h"
 
 #define TABLE      7u
@@ -593,6 +593,71 @@ only_overlapping_jobs_retry(void)
 	in_rig(RIG_WT, run_races);
 }
 
+/* ---- searches for packs ---- */
+
+#define LOOSE 1000u
+
+static const struct kv_ops *engine_ops;
+static unsigned seeks;
+
+static bool
+counted_seek(struct kv_cur *c, struct str key, struct str *k, struct str *v)
+{
+	seeks++;
+	return engine_ops->seek(c, key, k, v);
+}
+
+/* Such a search would walk over all the records that the snapshot lacks. */
+static void
+put_loose_beside_pack(struct kv *kv, void *key_len)
+{
+	struct kv_ops counting = *(engine_ops = kv->packer->engine);
+	char bytes[2 * CLEAR_KEY_BYTES] = {0};
+	struct key room;
+
+	(void)has_version(kv, KV_ROWS, KEYS, 0);
+	racers[1].has_begun = true;
+	await(&racers[0].done);
+	counting.seek = counted_seek;
+	kv->packer->engine = &counting;
+	seeks = 0;
+	for (uint32_t n = 100; n < 100 + LOOSE; n++) {
+		memcpy(bytes, key_of(&room, n).p, sizeof room.bytes);
+		kv_put(
+		    kv, KV_ROWS, str_of(bytes, *(size_t *)key_len), STR("v"));
+	}
+	kv->packer->engine = engine_ops;
+	kv_abort(kv);
+}
+
+static void
+count_searches(struct rig *r)
+{
+	size_t lengths[] = {sizeof(struct key), (size_t)2 * CLEAR_KEY_BYTES};
+	struct range marked = keys(0, 20, 1);
+
+	st_packs_configure(r->engine->packs, 8);
+	engine_run(r->engine, 1, ENGINE_WRITE, put_run, &marked);
+	for (uint32_t i = 0; i < 2; i++) {
+		uint32_t first = 2 * LOOSE + 100 * i;
+
+		racers[0] = (struct racer){r, keys(first, first + 100, 1),
+		    .other = &racers[1], .is_first = true};
+		racers[1] = (struct racer){.rig = r};
+		fiber_spawn(r->world, "racer", FIBER_STACK_NODE, racer_fiber,
+		    &racers[0]);
+		(void)engine_run_slow(r->engine, 1, ENGINE_WRITE,
+		    put_loose_beside_pack, &lengths[i]);
+		CHECK(racers[0].done && seeks == 1);
+	}
+}
+
+static void
+a_job_searches_once_beside_a_new_pack(void)
+{
+	in_rig(RIG_WT, count_searches);
+}
+
 /* ---- a rollback ---- */
 
 static void
@@ -627,5 +692,7 @@ CU_MAIN("packs",
     {"a_rollback_brings_a_pack_back", a_rollback_brings_a_pack_back},
     {"jobs_see_single_records", jobs_see_single_records},
     {"packs_are_stored_only_once_allowed", packs_are_stored_only_once_allowed},
+    {"a_job_searches_once_beside_a_new_pack",
+	a_job_searches_once_beside_a_new_pack},
     {"damage_is_noticed", damage_is_noticed},
     {"only_overlapping_jobs_retry", only_overlapping_jobs_retry})

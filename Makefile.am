@@ -32,9 +32,9 @@ MAKE_MANUAL = $(AM_V_GEN)./$(@:.8=) --print-manual >$@.options && \
 # What a program of each layer links.
 BASE_LIBS = base/libbase.a $(LIBEVENT_LIBS) $(INIH_LIBS) $(XXHASH_LIBS) \
     $(OPENSSL_LIBS) $(S3_LIBS) $(LDAP_LIBS)
-CLUSTER_LIBS = cluster/libcluster.a $(BASE_LIBS) $(ZSTD_LIBS)
+CLUSTER_LIBS = cluster/libcluster.a $(BASE_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS)
 EXPR_LIBS = expr/libexpr.a $(CLUSTER_LIBS) $(ICU_LIBS) $(GMP_LIBS) \
-    $(PCRE2_LIBS) $(JANSSON_LIBS) $(LZ4_LIBS) $(STEMMER_LIBS) \
+    $(PCRE2_LIBS) $(JANSSON_LIBS) $(STEMMER_LIBS) \
     $(XCRYPT_LIBS) $(XML_LIBS) $(ZLIB_LIBS) $(GEO_LIBS)
 WIRE_LIBS = wire/libwire.a $(BASE_LIBS) $(ICU_LIBS)
 SQL_LIBS = sql/libsql.a $(EXPR_LIBS) $(PGQUERY_LIBS)

@@ -357,7 +357,7 @@
 #define CL_FEATURE_KEPT_PARENTS 12u
 /* Nodes answer a table lock request with CL_LOCKS_IN_FLIGHT. */
 #define CL_FEATURE_WRITES_IN_FLIGHT 12u
-/* A node's change buffer may hold removals of index entries. */
+/* A node's change buffer may hold removals of index entries, and runs. */
 #define CL_FEATURE_BUFFERED_REMOVALS 12u
 /* Only superusers have stored the defaults of the audit log. */
 #define CL_FEATURE_AUDIT 12u
@@ -374,6 +374,8 @@
 #define CL_FEATURE_POSTGIS 12u
 /* A node stores sorted runs of rows and index entries in packs. */
 #define CL_FEATURE_PACKS 12u
+/* Bulk requests and their log entries have write blocks. */
+#define CL_FEATURE_WRITE_BLOCKS 12u
 /* cl_table.load_key. */
 #define CL_FEATURE_LOAD_KEYS 12u
 /* Index builds and rewrites derive each entry once, in key order. */

@@ -131,7 +131,8 @@ enum cl_cond_kind {
 	/* The rows are marked as lost, and these writes restore them. The key
 	 * is that of a write. All conditions of a proposal or none, from
 	 * CL_FEATURE_LOST_GROUPS on. */
-	CL_COND_LOST = 14
+	CL_COND_LOST = 14,
+	CL_COND_BLOCK = 15 /* write_block.h; only between processes */
 };
 
 /* As the argument of CL_COND_PRESENT: the condition ignores row locks and table
@@ -155,8 +156,9 @@ enum cl_write_kind {
 	/* The key is locked as for a write, and stays as it is: readers do not
 	 * wait for it. */
 	CL_WRITE_LOCK = 3,
-	CL_WRITE_TOUCH = 4,  /* the row stays as it is, with a new stamp */
-	CL_WRITE_RESTAMP = 5 /* also keeps its xmin; from level 9 */
+	CL_WRITE_TOUCH = 4,   /* the row stays as it is, with a new stamp */
+	CL_WRITE_RESTAMP = 5, /* also keeps its xmin; from level 9 */
+	CL_WRITE_BLOCK = 6    /* write_block.h; only between processes */
 };
 
 enum cl_outcome {

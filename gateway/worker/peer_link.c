@@ -6,6 +6,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "cluster/identity.h"
+#include "cluster/write_block.h"
 
 static const struct net_events link_events;
 
@@ -334,6 +335,38 @@ is_short(uint16_t kind)
 	       kind == CL_MSG_COUNTS_GET;
 }
 
+/* Returns the form of a request that is sent, in `all->out`. */
+static const void *
+with_write_block(struct gw_peers *all, uint16_t kind, const void *msg)
+{
+	const struct cl_propose *proposal = msg;
+	const struct cl_prepare *part = msg;
+	struct cl_write_set set;
+
+	if (kind == CL_MSG_PROPOSE &&
+	    proposal->placement != CL_PLACEMENT_CATALOG)
+		set = CL_WRITE_SET(proposal);
+	else if (kind == CL_MSG_PREPARE)
+		set = CL_WRITE_SET(part);
+	else
+		return msg;
+	if (set.n_writes < CL_BLOCK_WRITES_MIN || !all->newest ||
+	    !cl_has_level(all->newest, CL_FEATURE_WRITE_BLOCKS) ||
+	    !cl_block_make(all->out, &set))
+		return msg;
+	if (kind == CL_MSG_PROPOSE) {
+		struct cl_propose *m = arena_dup(all->out, msg, sizeof *m);
+
+		CL_SET_WRITES(m, set);
+		return m;
+	} else {
+		struct cl_prepare *m = arena_dup(all->out, msg, sizeof *m);
+
+		CL_SET_WRITES(m, set);
+		return m;
+	}
+}
+
 void
 gw_link_send(
     struct gw_link *l, uint16_t kind, uint64_t request, const void *msg)
@@ -355,6 +388,7 @@ gw_link_send(
 		l->timed_us = now;
 	}
 	arena_reset(all->out);
+	msg = with_write_block(all, kind, msg);
 	buf_init(&b, all->out);
 	cl_frame_begin(&b, &f);
 	cl_msg_encode(&b, kind, msg);

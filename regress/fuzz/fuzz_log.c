@@ -1,10 +1,11 @@
 /* A record of the Raft log, and the entries in it. The same bytes are also read
  * as the index entries that the sandbox derives for a row, as a pack of old row
  * versions, as a list of tombstones, as a membership record, as logged locks,
- * as a minute of the metrics history, as a pack of rows, and as the record of a
- * buffered run. */
+ * as a minute of the metrics history, as a pack of rows, as the record of a
+ * buffered run, and as a request with a write block. */
 #include "cluster/key.h"
 #include "cluster/row.h"
+#include "cluster/write_block.h"
 #include "storage/engine/kv.h"
 #include "storage/engine/membership.h"
 #include "storage/engine/pack.h"
@@ -267,6 +268,28 @@ read_as_buffered_run(struct str value)
 		ASSERT(is_within(r.first, value) && is_within(r.last, value));
 }
 
+/* A precondition's key has a length before it, and the rest is the block. */
+static void
+read_as_write_block(struct str bytes)
+{
+	struct arena *a = arena_new(NULL, "fuzz");
+	struct cur c = cur_of(bytes);
+	struct cl_cond cond = {CL_COND_BLOCK, cur_lenstr(&c), 0};
+	struct cl_write write = {
+	    CL_WRITE_BLOCK, STR_NONE, cur_bytes(&c, c.left)};
+	struct cl_write_set set = {&cond, 1, &write, 1};
+	struct cl_block_contents in;
+	bool opens = cl_block_open(a, write.value, &in);
+	struct str block;
+
+	for (uint32_t i = 0; opens && i < in.n_writes; i++)
+		ASSERT(is_within(in.writes[i].key, in.list) &&
+		       is_within(in.writes[i].value, in.list));
+	if (!cl_block_expand(a, &set, &block))
+		ASSERT(opens && set.n_conds <= in.n_writes);
+	arena_free(a);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -280,6 +303,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	read_as_pack(record);
 	read_as_packed_rows(record);
 	read_as_buffered_run(record);
+	read_as_write_block(record);
 	read_as_delta(record);
 	read_as_passed(record);
 	read_as_minute(record);

@@ -126,6 +126,15 @@ void st_wt_checkpointer_stop(struct st_wt_checkpointer *c);
  * and Snappy, as far as these are loaded. It may be called again. */
 void st_wt_protect_allocations(void);
 
+/* ---- engine_wt_plain.c ---- */
+
+/* Set during a commit whose log record is to stay uncompressed. */
+extern _Thread_local bool st_wt_skips_compression;
+/* Returns false if Snappy is not loaded. */
+bool st_wt_find_snappy(void);
+/* Replaces snappy_compress in WiredTiger, once Snappy has been found. */
+int st_wt_compress(const char *from, size_t bytes, char *to, size_t *written);
+
 /* ---- engine_wt_relief.c ---- */
 
 struct st_wt_relief *st_wt_relief_start(struct st_wt *e);

@@ -430,6 +430,7 @@ transact(struct wt_kv *kv, const struct engine_job *job)
 		st_wt_die(kv->store, "begin", r);
 	kv->kv.failed = kv->kv.aborted = kv->kv.freed = false;
 	kv->kv.corrupt = kv->kv.inspects = kv->kv.precedes_write = false;
+	kv->kv.writes_blocks = false;
 	kv->kv.checksums = job->checksums;
 	kv->kv.dropped = kv->kv.pruned = 0;
 	kv->churn = (struct st_churn){.written = 0};
@@ -447,7 +448,9 @@ transact(struct wt_kv *kv, const struct engine_job *job)
 			st_wt_die(kv->store, "rollback", r);
 		return !kv->kv.failed || kv->kv.aborted;
 	}
+	st_wt_skips_compression = kv->kv.writes_blocks;
 	r = s->commit_transaction(s, NULL);
+	st_wt_skips_compression = false;
 	/* A commit that fails has rolled back, in both versions of the engine.
 	 * A second rollback would fail with EINVAL. */
 	if (r == WT_ROLLBACK)

@@ -4,7 +4,8 @@
  * WiredTiger has no hook for its allocator. So this replaces entries in the
  * libraries' global offset tables, which covers all threads, and leaves the
  * allocations of other libraries free to fail. The same tables let
- * engine_wt_readers.c time the reads of pages. */
+ * engine_wt_readers.c time the reads of pages, and engine_wt_plain.c skip a
+ * compression. */
 #include <dirent.h>
 #include <errno.h>
 #include <link.h>
@@ -122,7 +123,7 @@ patient_opendir(const char *path)
 typedef void function(void);
 
 static function *
-replacement(const char *name)
+replacement(const char *name, bool has_snappy)
 {
 	static const struct {
 		const char *name;
@@ -140,6 +141,8 @@ replacement(const char *name)
 
 	if (strcmp(name, "pread") == 0 || strcmp(name, "pread64") == 0)
 		return (function *)st_wt_timed_pread;
+	if (has_snappy && strcmp(name, "snappy_compress") == 0)
+		return (function *)st_wt_compress;
 	/* A sanitizer's malloc does not return from a failure. */
 	if (WITH_ASAN || WITH_TSAN)
 		return NULL;
@@ -155,6 +158,7 @@ struct library {
 	uintptr_t base;
 	uintptr_t tags[DT_JMPREL + 1]; /* of its dynamic section */
 	uintptr_t sealed, sealed_end; /* pages that the loader made read-only */
+	bool has_snappy;
 };
 
 static uintptr_t
@@ -198,8 +202,9 @@ redirect(const struct library *l, int tag, int size_tag)
 		if (type != RELOCATION(JUMP_SLOT) &&
 		    type != RELOCATION(GLOB_DAT))
 			continue;
-		fn = replacement(
-		    names + symbols[ELF64_R_SYM(r->r_info)].st_name);
+		fn =
+		    replacement(names + symbols[ELF64_R_SYM(r->r_info)].st_name,
+			l->has_snappy);
 		if (fn)
 			set_entry(l, l->base + r->r_offset, fn);
 	}
@@ -208,10 +213,10 @@ redirect(const struct library *l, int tag, int size_tag)
 static int
 visit_library(struct dl_phdr_info *info, size_t size, void *arg)
 {
-	struct library l = {.base = info->dlpi_addr};
+	struct library l = {
+	    .base = info->dlpi_addr, .has_snappy = *(bool *)arg};
 
 	(void)size;
-	(void)arg;
 	if (!strstr(info->dlpi_name, "/libwiredtiger") &&
 	    !strstr(info->dlpi_name, "/libsnappy"))
 		return 0;
@@ -238,9 +243,10 @@ void
 st_wt_protect_allocations(void)
 {
 	uint64_t share = memory_mapping_limit() / LIMIT_SHARE;
+	bool has_snappy = st_wt_find_snappy();
 
 	if (!(WITH_ASAN || WITH_TSAN))
 		memory_heap_set_aside(
 		    share && share < RESERVE_MAX ? share : RESERVE_MAX);
-	(void)dl_iterate_phdr(visit_library, NULL);
+	(void)dl_iterate_phdr(visit_library, &has_snappy);
 }

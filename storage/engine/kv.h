@@ -58,6 +58,9 @@ struct kv {
 	bool is_view;
 	/* A job sets this if the rows that it gets are about to be written. */
 	bool precedes_write;
+	/* A job sets this if most of what it writes came in write blocks. The
+	 * engine's log then does not compress that again. */
+	bool writes_blocks;
 	/* During a put: a cursor that is at its key, or NULL. */
 	struct kv_cur *at_key;
 	/* During a put: a stored key is to stay, and the engine clears this

@@ -38,16 +38,42 @@ arrive(struct packed_cursor *c, bool found, const struct str *k,
 }
 
 static bool
+is_outdated(const struct packed_cursor *c)
+{
+	return c->key.len && c->version != c->file->version &&
+	       !mutate("cursor_keeps_old_pack");
+}
+
+/* Whether the cursor's pack still shows the records from `key` on. So a job
+ * that seeks the rows which it changes, in their order, keeps its draft. */
+static bool
+has_rest_from(const struct packed_cursor *c, struct str key)
+{
+	const struct draft *d = &c->file->draft;
+
+	if (!c->in_pack || is_outdated(c) || c->packer->kv->failed ||
+	    str_cmp(key, st_pack_key(&c->pack, c->pack.n - 1)) > 0 ||
+	    str_cmp(key, st_pack_key(&c->pack, 0)) < 0)
+		return false;
+	return d->kind != DRAFT_EDIT || !st_draft_covers(d, key) ||
+	       mutate("seek_passes_draft") ||
+	       str_cmp(st_draft_record(d, &d->records[d->highest]).key, key) <
+		   0;
+}
+
+static bool
 op_seek(struct kv_cur *base, struct str key, struct str *k, struct str *v)
 {
 	struct packed_cursor *c = packed_of(base);
 	bool found;
 
-	st_draft_flush(c->packer, c->file);
 	/* The key may be a view into the record that the cursor leaves. */
 	if (key.p != (const char *)c->saved.p)
 		buf_set(&c->saved, key);
 	key = str_of(c->saved.p, key.len);
+	if (has_rest_from(c, key))
+		return show(c, st_pack_find(&c->pack, key), k, v);
+	st_draft_flush(c->packer, c->file);
 	found = c->inner->ops->seek(c->inner, key, k, v);
 	if (arrive(c, found, k, v))
 		return show(c, st_pack_find(&c->pack, key), k, v);
@@ -85,13 +111,6 @@ saved_key(struct packed_cursor *c)
 	if (c->key.p != (const char *)c->saved.p)
 		buf_set(&c->saved, c->key);
 	return buf_view(&c->saved);
-}
-
-static bool
-is_outdated(const struct packed_cursor *c)
-{
-	return c->key.len && c->version != c->file->version &&
-	       !mutate("cursor_keeps_old_pack");
 }
 
 /* A job that changes the rows which its cursor passes can keep its draft. */

@@ -681,17 +681,19 @@ prepare(
 	j->keeps = mutate("tombstones_apart") && !st_group_is_leader(g);
 	for (uint64_t i = g->raft->applied + 1; i <= upto; i++) {
 		const struct st_pending *p = st_group_pending(g, i);
+		size_t size = st_entry_size(p->bytes);
 
 		if (j->n_entries == BATCH_ENTRIES ||
-		    (j->bytes && j->bytes + p->bytes.len > BATCH_BYTES) ||
+		    (j->bytes && j->bytes + size > BATCH_BYTES) ||
 		    (j->n_changes >= CHANGES_LEAST &&
 			j->n_changes >=
 			    g->node->conf.cache_bytes / CACHE_PER_CHANGE))
 			break;
 		/* Only a fault in memory changes a decoded entry. The next
 		 * process reads it from the disk. */
-		ASSERT(st_entry_is_intact(p->bytes));
-		j->bytes += p->bytes.len;
+		ASSERT(st_entry_is_intact(p->bytes) &&
+		       st_entry_block_is_intact(&p->entry));
+		j->bytes += size;
 		if (!st_entry_of_txn(p->entry.kind)) {
 			j->n_changes += p->entry.n_writes + p->entry.n_forget;
 			j->bytes += cl_chunk_deletions(

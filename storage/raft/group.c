@@ -293,6 +293,8 @@ size_about(const struct st_entry *e)
 {
 	size_t size = 88 + (size_t)e->n_riders * 80;
 
+	if (e->block.len)
+		return size + e->block.len;
 	for (uint32_t i = 0; i < e->n_writes; i++)
 		size += e->writes[i].key.len + e->writes[i].value.len + 6;
 	return size;
@@ -335,7 +337,7 @@ st_group_append(struct st_group *g, const struct st_entry *entry)
 		begin_rider(g, &p->entry.riders[i]);
 	if (st_entry_of_txn(e.kind))
 		st_txns_begin(st_group_txns(g), &p->entry);
-	st_replicate_appended(g, p->bytes.len);
+	st_replicate_appended(g, st_entry_size(p->bytes));
 	return p;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "storage/engine/kv.h"
 #include "storage/raft/driver.h"
 #include "storage/raft/link.h"
 #include "storage/raft/logfile.h"
@@ -58,6 +59,8 @@ struct batch {
 	struct trim *trims;
 	uint32_t n_trims, cap_trims;
 	uint64_t generation; /* 0: none */
+	bool
+	    has_blocks; /* most of its bytes are in entries with write blocks */
 };
 
 /* Runs on an engine thread. */
@@ -66,6 +69,7 @@ append_job(struct kv *kv, void *arg)
 {
 	const struct batch *b = arg;
 
+	kv->writes_blocks = b->has_blocks;
 	for (uint32_t i = 0; i < b->n_steps; i++) {
 		const struct step *s = &b->steps[i];
 
@@ -166,16 +170,19 @@ encode_entry(struct arena *a, struct step *s, struct str bytes)
 static void
 take_items(struct st_log *l, struct batch *b)
 {
-	size_t bytes = 0;
+	size_t bytes = 0, in_blocks = 0;
 
 	while (!list_empty(&l->queue) && b->n < BATCH_ENTRIES &&
 	       bytes < BATCH_BYTES) {
 		struct st_log_item *item =
 		    LIST_ENTRY(list_pop(&l->queue), struct st_log_item, link);
+		struct str entry = bytes_of(item);
 
-		bytes += bytes_of(item).len;
+		bytes += entry.len;
+		in_blocks += st_entry_size(entry) > entry.len ? entry.len : 0;
 		take_item(b, item);
 	}
+	b->has_blocks = in_blocks > bytes / 2;
 	l->due = !list_empty(&l->queue);
 	for (uint32_t i = 0; i < b->n; i++) {
 		struct st_log_item *item = b->items[i].item;

@@ -313,7 +313,7 @@ st_pace_kept_next(const struct st_pending *p)
 bool
 st_pace_is_bulk(const struct st_group *g, uint64_t index)
 {
-	return st_group_pending(g, index)->bytes.len >= FULL_BYTES;
+	return st_entry_size(st_group_pending(g, index)->bytes) >= FULL_BYTES;
 }
 
 static void

@@ -407,7 +407,7 @@ fetch_entry(void *arg, uint64_t index, struct str bytes)
 
 	if (index != f->from + f->n)
 		return false;
-	f->size += bytes.len;
+	f->size += st_entry_size(bytes);
 	f->bytes[f->n++] = arena_str(f->arena, bytes);
 	return f->n < f->max && (f->n < 2 || f->size < FRAME_BYTES / 2);
 }
@@ -434,7 +434,7 @@ add_entry(struct frame *f, struct raft_append *h, struct str bytes)
 		f->cap_entries = cap;
 	}
 	f->msg.entries[f->msg.n_entries++].bytes = bytes;
-	f->bytes += bytes.len + 8;
+	f->bytes += st_entry_size(bytes) + 8;
 	h->count++;
 }
 

@@ -89,7 +89,7 @@ st_room_to_follow(struct st_group *g, struct arena *a, struct str entry)
 	size_t bytes;
 
 	/* The caller reports a malformed entry. */
-	if (take(g, entry.len) || st_entry_decode(a, entry, &e))
+	if (take(g, st_entry_size(entry)) || st_entry_decode(a, entry, &e))
 		return true;
 	bytes = row_bytes(&e);
 	if (bytes && log->excess_bytes >= IN_FLIGHT_BYTES)

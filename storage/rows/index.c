@@ -626,6 +626,7 @@ flush_all(struct st_indexes *x, struct kv *kv, struct st_entry_rows *rows,
 			finish_batch(x, i, kv);
 		if (i->looks_ahead)
 			continue;
+		i->writes.of_changes = of_changes;
 		if (i->collated)
 			st_costly_text_store(kv, x->catalog, i->def->table);
 		if (st_index_may_fold(i->def))

@@ -9,6 +9,9 @@
 
 /* The engine packs no shorter run. */
 #define RUN_MIN 256u
+/* Entries are scattered if sorting moves them by this fraction of their number,
+ * on average. Random ones move by a third. */
+#define SCATTERED_FRACTION 8u
 
 static uint64_t
 head_of(struct str key)
@@ -104,6 +107,19 @@ run_length(const struct st_index_writes *w, struct kv *kv, uint32_t first)
 	return end - first < RUN_MIN ? 0 : end - first;
 }
 
+/* The next steps of a large write would split all packs of scattered entries,
+ * and each of their writes would search for a pack first. */
+static bool
+are_scattered(const struct st_index_writes *w)
+{
+	uint64_t moved = 0;
+
+	for (uint32_t i = 0; i < w->n; i++)
+		moved += w->list[i].order > i ? w->list[i].order - i
+					      : i - w->list[i].order;
+	return moved / w->n > w->n / SCATTERED_FRACTION;
+}
+
 /* Declares the run that begins at `first`, if any, and returns its length. The
  * bulk load of a restore makes no packs, and cannot be read. */
 static uint32_t
@@ -127,6 +143,8 @@ st_index_writes_flush(struct st_index_writes *w, struct kv *kv)
 		return;
 	buf_init(&scratch, w->arena);
 	st_index_writes_sort(w);
+	if (w->of_changes && w->n >= RUN_MIN && are_scattered(w))
+		next_run = w->n;
 	batch = st_entry_batch_begin(kv, w->list->key, w->n);
 	for (uint32_t i = 0, ahead = 0; i < w->n && !kv_failed(kv); i++) {
 		const struct st_index_write *x = &w->list[i];

@@ -21,6 +21,7 @@ struct st_index_writes {
 	struct st_index_write *list;
 	uint32_t n, cap;
 	struct arena *arena;
+	bool of_changes; /* of rows, and not of a backfill */
 };
 
 /* Copies the key and the value into the arena. */

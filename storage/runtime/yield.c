@@ -1,6 +1,7 @@
 #include "storage/runtime/yield.h"
 
 #include "base/order.h"
+#include "storage/state/entry.h"
 
 /* The load of clients, from 0 to FULL. At FULL, a step and its pause take
  * conf.yield_divisor times as long as the step. */
@@ -33,13 +34,24 @@ struct st_yield {
 	uint64_t owed_us, free_us;
 };
 
+/* Whether it has entries, and no bulk work among them. */
+static bool
+is_small_append(const struct st_request *r, const struct cl_append *m)
+{
+	size_t bytes = r->frame.body.len;
+
+	for (uint32_t i = 0; i < m->n_entries && bytes <= APPEND_MAX; i++)
+		bytes += st_entry_size(m->entries[i].bytes) -
+			 m->entries[i].bytes.len;
+	return m->n_entries && bytes <= APPEND_MAX;
+}
+
 static bool
 is_from_client(const struct st_request *r, const void *msg)
 {
 	switch (r->frame.kind) {
 	case CL_MSG_APPEND:
-		return ((const struct cl_append *)msg)->n_entries &&
-		       r->frame.body.len <= APPEND_MAX;
+		return is_small_append(r, msg);
 	case CL_MSG_PROPOSE:
 	case CL_MSG_COMMIT:
 	case CL_MSG_CHANGE_ROW:

@@ -7,9 +7,11 @@
 #include "cluster/catalog.h"
 #include "cluster/marks.h"
 #include "cluster/row.h"
+#include "cluster/write_block.h"
 #include "storage/state/passed.h"
 
 #define LIST_MAX 65536u
+#define HEADER_BYTES 34u /* up to the stamp's end */
 #define PARALLEL 1u /* begins the last section of a prepare */
 
 void
@@ -46,8 +48,10 @@ put_op(struct buf *b, const struct st_op *op)
 static void
 put_writes(struct buf *b, const struct st_entry *e)
 {
-	buf_varint(b, e->n_writes);
-	for (uint32_t i = 0; i < e->n_writes; i++) {
+	uint32_t n = e->block.len ? 0 : e->n_writes;
+
+	buf_varint(b, n);
+	for (uint32_t i = 0; i < n; i++) {
 		const struct cl_write *w = &e->writes[i];
 
 		buf_u8(b, w->kind);
@@ -258,10 +262,13 @@ put_entry(struct buf *b, const struct st_entry *e)
 	    st_entry_is_freeze(e) && !e->ranges.len ? ST_ENTRY_SCHEMA : e->kind;
 
 	buf_u8(b, ST_ENTRY_FORMAT);
-	buf_u8(b, (uint8_t)(kind | (e->n_riders ? ST_ENTRY_CARRIES : 0)));
+	buf_u8(b, (uint8_t)(kind | (e->n_riders ? ST_ENTRY_CARRIES : 0) |
+			    (e->block.len ? ST_ENTRY_BLOCK : 0)));
 	st_ballot_put(b, &e->ballot);
 	buf_le64(b, e->index);
 	buf_le64(b, e->stamp);
+	if (e->block.len)
+		buf_lenstr(b, e->block);
 	if (e->n_riders)
 		put_riders(b, e);
 	switch (e->kind) {
@@ -338,20 +345,76 @@ st_entry_is_intact(struct str bytes)
 	       XXH3_64bits(bytes.p, bytes.len - sizeof(uint64_t));
 }
 
-static inline bool
-get_write(struct cur *c, struct cl_write *w)
+bool
+st_entry_block_is_intact(const struct st_entry *e)
 {
-	w->kind = (uint8_t)cur_take_le(c, 1);
-	w->key = cur_take_lenstr(c);
-	w->value = cur_take_lenstr(c);
-	if (c->bad)
-		return false;
+	return !e->expanded.len ||
+	       XXH3_64bits(e->expanded.p, e->expanded.len) == e->expanded_hash;
+}
+
+size_t
+st_entry_size(struct str bytes)
+{
+	struct cur c;
+	struct str block;
+	size_t size;
+
+	if (bytes.len < HEADER_BYTES || !(bytes.p[1] & ST_ENTRY_BLOCK))
+		return bytes.len;
+	c = cur_of(str_skip(bytes, HEADER_BYTES));
+	block = cur_lenstr(&c);
+	size = cl_block_size(block);
+	return size > block.len ? bytes.len - block.len + size : bytes.len;
+}
+
+static inline bool
+is_valid(const struct cl_write *w)
+{
 	if (w->kind == CL_WRITE_PUT)
 		return w->value.len >= CL_ROW_HEADER;
 	return w->kind == CL_WRITE_DELETE ||
 	       ((w->kind == CL_WRITE_LOCK || w->kind == CL_WRITE_TOUCH ||
 		    w->kind == CL_WRITE_RESTAMP) &&
 		   !w->value.len);
+}
+
+static inline bool
+get_write(struct cur *c, struct cl_write *w)
+{
+	w->kind = (uint8_t)cur_take_le(c, 1);
+	w->key = cur_take_lenstr(c);
+	w->value = cur_take_lenstr(c);
+	return !c->bad && is_valid(w);
+}
+
+static bool
+get_block(struct arena *a, struct str block, struct st_entry *e)
+{
+	struct cl_block_contents in;
+
+	if (e->n_writes || !cl_block_open(a, block, &in))
+		return false;
+	for (const struct cl_write *w = in.writes; w < in.writes + in.n_writes;
+	     w++) {
+		if (!is_valid(w) ||
+		    (w->kind == CL_WRITE_PUT && w->value.p[0] != CL_ROW_FORMAT))
+			return false;
+		if (w->kind == CL_WRITE_PUT && !mutate("block_rows_unstamped"))
+			cl_row_set_stamp(
+			    (void *)(uintptr_t)w->value.p, e->stamp);
+	}
+	e->writes = in.writes;
+	e->n_writes = in.n_writes;
+	e->expanded = in.list;
+	e->expanded_hash = XXH3_64bits(in.list.p, in.list.len);
+	return true;
+}
+
+static bool
+may_have_block(unsigned kind)
+{
+	kind &= ~(ST_ENTRY_CARRIES | ST_ENTRY_SUMMED | ST_ENTRY_BLOCK);
+	return kind == ST_ENTRY_PROPOSAL || kind == ST_ENTRY_PREPARE;
 }
 
 static bool
@@ -645,10 +708,15 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 {
 	struct cur c = cur_of(bytes);
 	unsigned format = cur_u8(&c);
-	unsigned flagged = cur_u8(&c), kind = flagged & ~ST_ENTRY_CARRIES;
-	bool ok = true;
+	unsigned flagged = cur_u8(&c), kind;
+	bool ok = true,
+	     has_block = flagged & ST_ENTRY_BLOCK && may_have_block(flagged);
+	struct str block = STR_NONE;
 
 	memset(e, 0, sizeof *e);
+	if (has_block)
+		flagged ^= ST_ENTRY_BLOCK;
+	kind = flagged & ~ST_ENTRY_CARRIES;
 	if (cur_ok(&c) && format != ST_ENTRY_FORMAT)
 		return unknown(a, "format", format);
 	e->summed = (kind ^ ST_ENTRY_SUMMED) <= ST_ENTRY_OUTCOMES;
@@ -663,6 +731,8 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 	e->ballot = st_ballot_get(&c);
 	e->index = cur_le64(&c);
 	e->stamp = cur_le64(&c);
+	if (has_block)
+		block = cur_lenstr(&c);
 	if (flagged != kind && kind <= ST_ENTRY_OUTCOMES &&
 	    !get_riders(a, &c, e))
 		return malformed(a);
@@ -719,5 +789,7 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 		if (cur_ok(&c))
 			return unknown(a, "kind", flagged);
 	}
-	return ok && cur_done(&c) ? NULL : malformed(a);
+	return ok && cur_done(&c) && (!has_block || get_block(a, block, e))
+		   ? NULL
+		   : malformed(a);
 }

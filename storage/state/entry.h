@@ -40,7 +40,12 @@
  * with the outcome CL_UNDECIDED, which only rejects later Prepares.
  *
  * From CL_FEATURE_RIDERS on, the kind may have the flag ST_ENTRY_CARRIES. The
- * stamp is then followed by count | { kind 1 | decide or resolve }. */
+ * stamp is then followed by count | { kind 1 | decide or resolve }.
+ *
+ * From CL_FEATURE_WRITE_BLOCKS on, the kind of a proposal or prepare may have
+ * the flag ST_ENTRY_BLOCK. A write block (cluster/write_block.h) with its
+ * length then comes right after the stamp, and the entry's own list of writes
+ * is empty. The block's rows get the entry's stamp when they are decoded. */
 #ifndef STORAGE_STATE_ENTRY_H
 #define STORAGE_STATE_ENTRY_H
 
@@ -54,6 +59,7 @@
 /* Another flag of the kind: a hash (8) of all earlier bytes ends the entry.
  * From CL_FEATURE_ROW_CHECKSUMS on, entries with writes have it. */
 #define ST_ENTRY_SUMMED 0x40u
+#define ST_ENTRY_BLOCK  0x20u
 #define ST_RIDERS_MAX   256u
 
 enum st_entry_kind {           /* on disk */
@@ -140,6 +146,12 @@ struct st_entry {
 	struct st_op op; /* proposal */
 	const struct cl_write *writes;
 	uint32_t n_writes;
+	/* Only for encoding: the same writes as a block, or empty. */
+	struct str block;
+	/* Only after decoding a block: the bytes of the writes, and their hash.
+	 */
+	struct str expanded;
+	uint64_t expanded_hash;
 	uint32_t table; /* schema */
 	uint32_t version;
 	cl_stamp floor; /* forget */
@@ -215,6 +227,11 @@ struct err *st_entry_decode(
     struct arena *a, struct str bytes, struct st_entry *e);
 /* Returns false if the encoded entry has a checksum that does not match. */
 bool st_entry_is_intact(struct str bytes);
+/* The same for the writes that were decoded from a block. */
+bool st_entry_block_is_intact(const struct st_entry *e);
+/* The length of the encoded entry if its writes were not compressed, about.
+ * Limits on memory and on work count this. */
+size_t st_entry_size(struct str bytes);
 
 static inline bool
 st_entry_is_fence(enum st_entry_kind kind)

@@ -5,6 +5,7 @@
 
 #include "cluster/catalog.h"
 #include "cluster/row.h"
+#include "cluster/write_block.h"
 #include "regress/lib/cu.h"
 
 static struct arena *arena;
@@ -466,7 +467,85 @@ a_checksum_covers_every_bit(void)
 	arena_free(a);
 }
 
-CU_MAIN("entry", {"a_checksum_covers_every_bit", a_checksum_covers_every_bit},
+/* The vector of cluster/t/write_block_test.c. */
+#define BLOCK                                                                  \
+	"010214a9805f23e40e75a3f00502026b31"                                   \
+	"0001026b320a01000000000000000000"
+
+static void
+a_block_stands_for_the_writes(void)
+{
+	static const char block[] =
+	    "\x01\x02\x14\xa9\x80\x5f\x23\xe4\x0e\x75\xa3"
+	    "\xf0\x05\x02\x02\x6b\x31\x00\x01\x02\x6b\x32"
+	    "\x0a\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00";
+	uint8_t row[CL_ROW_HEADER];
+	struct cl_row_head h;
+	struct cl_write w[2];
+	struct st_entry e = proposal(w, row), got;
+	struct buf b;
+
+	arena = arena_new(NULL, "test");
+	e.block = str_of(block, sizeof block - 1);
+	check_golden(&e,
+	    "0122" HEAD "21" BLOCK "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+	    "ac02070100");
+	for (int prepares = 0; prepares < 2; prepares++) {
+		e = prepares ? prepare(w, row) : e;
+		e.block = str_of(block, sizeof block - 1);
+		e.summed = prepares;
+		buf_init(&b, arena);
+		st_entry_encode(&b, &e);
+		MUST(!st_entry_decode(arena, buf_view(&b), &got));
+		MUST(got.kind == e.kind && got.n_writes == 2 && !got.block.len);
+		CHECK(
+		    cl_row_head(got.writes[1].value, &h) && h.stamp == e.stamp);
+		CHECK(st_entry_block_is_intact(&got));
+		cl_row_set_stamp((void *)(uintptr_t)got.writes[1].value.p, 1);
+		CHECK(!st_entry_block_is_intact(&got));
+	}
+	e = decide(w, row);
+	e.block = str_of(block, sizeof block - 1);
+	buf_init(&b, arena);
+	st_entry_encode(&b, &e);
+	CHECK(st_entry_decode(arena, buf_view(&b), &got) != NULL);
+	arena_free(arena);
+}
+
+/* Limits count what the entry takes in memory. */
+static void
+the_size_of_an_entry_is_that_of_its_rows(void)
+{
+	enum { ROWS = 1000 };
+	struct cl_write *w;
+	uint8_t row[CL_ROW_HEADER];
+	struct cl_write_set set = {.n_writes = ROWS};
+	struct buf plain, packed;
+	struct st_entry e;
+
+	arena = arena_new(NULL, "test");
+	set.writes = w = NEW_N(arena, struct cl_write, ROWS);
+	e = proposal(w, row);
+	for (e.n_writes = 1; e.n_writes < ROWS; e.n_writes++)
+		w[e.n_writes] = w[0];
+	buf_init(&plain, arena);
+	st_entry_encode(&plain, &e);
+	MUST(cl_block_make(arena, &set));
+	e.block = set.writes->value;
+	buf_init(&packed, arena);
+	st_entry_encode(&packed, &e);
+	CHECK(st_entry_size(buf_view(&plain)) == plain.len);
+	CHECK(packed.len < plain.len / 10);
+	CHECK(st_entry_size(buf_view(&packed)) + 2 >= plain.len &&
+	      st_entry_size(buf_view(&packed)) <= plain.len + 2);
+	arena_free(arena);
+}
+
+CU_MAIN("entry",
+    {"a_block_stands_for_the_writes", a_block_stands_for_the_writes},
+    {"the_size_of_an_entry_is_that_of_its_rows",
+	the_size_of_an_entry_is_that_of_its_rows},
+    {"a_checksum_covers_every_bit", a_checksum_covers_every_bit},
     {"encodings_are_what_they_were", encodings_are_what_they_were},
     {"encodings_of_transactions_are_what_they_were",
 	encodings_of_transactions_are_what_they_were},

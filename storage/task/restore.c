@@ -13,7 +13,7 @@
 #include "storage/raft/link.h"
 #include "storage/runtime/catalog.h"
 #include "storage/runtime/yield.h"
-#include "storage/task/inserts.h"
+#include "storage/txn/inserts.h"
 
 /* Of the rows that are read and then written together. */
 #define BATCH_BYTES    (3u << 20)
@@ -337,7 +337,7 @@ copy_batch(struct page *p)
 	engine_run_slow(
 	    p->node->engine, ENGINE_LANE_POOL, ENGINE_READ, import_job, p);
 	TRY(p->error);
-	TRY(st_inserts_write(x));
+	TRY(st_inserts_write(x, p->arena));
 	for (uint32_t i = 0; i < x->n; i++)
 		if (x->list[i].outcome == ST_INSERT_TAKEN)
 			return ex_import_duplicate(p->arena);
@@ -372,7 +372,7 @@ prepare(struct page *p)
 	struct st_inserts *x = &p->inserts;
 	const struct cl_table *t;
 
-	*x = (struct st_inserts){.page = p->task,
+	*x = (struct st_inserts){.node = p->node,
 	    .catalog = c,
 	    .cond = CL_COND_ABSENT,
 	    .arena = p->batch};

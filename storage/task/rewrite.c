@@ -17,7 +17,7 @@
 #include "storage/runtime/catalog.h"
 #include "storage/runtime/suspects.h"
 #include "storage/runtime/yield.h"
-#include "storage/task/inserts.h"
+#include "storage/txn/inserts.h"
 
 /* Converted rows in memory, before they are written. */
 #define BATCH_BYTES (4u << 20)
@@ -227,7 +227,7 @@ is_written(const struct copy *c, const struct st_insert *x)
 static struct err *
 write_rows(struct copy *c)
 {
-	TRY(st_inserts_write(&c->new_rows));
+	TRY(st_inserts_write(&c->new_rows, c->arena));
 	for (uint32_t i = 0; i < c->new_rows.n; i++) {
 		const struct st_insert *x = &c->new_rows.list[i];
 		struct row *row = x->owner;
@@ -256,7 +256,7 @@ write_entries(struct copy *c)
 			all->list[n++] = all->list[i];
 	}
 	all->n = n;
-	TRY(st_inserts_write(all));
+	TRY(st_inserts_write(all, c->arena));
 	for (uint32_t i = 0; i < n; i++) {
 		struct row *row = all->list[i].owner;
 
@@ -302,7 +302,7 @@ prepare(struct copy *c, struct st_inserts *empty)
 	TRY(ex_converter_open(c->arena, catalog, &c->env, def, &c->converter));
 	c->reader = ex_reader_new(c->arena, c->converter.from,
 	    c->converter.reads, c->converter.n_reads, NULL);
-	*empty = (struct st_inserts){.page = c->page,
+	*empty = (struct st_inserts){.node = c->node,
 	    .catalog = catalog,
 	    .placement =
 		cl_catalog_placement(catalog, c->converter.to->placement),
@@ -311,6 +311,7 @@ prepare(struct copy *c, struct st_inserts *empty)
 	    .cond = mutate("rewrite_page_unfenced") ? CL_COND_ABSENT
 						    : CL_COND_VACANT,
 	    .as_of = scan->snapshot,
+	    .after = scan->snapshot,
 	    .arena = c->batch};
 	if (scan->table != def->from || scan->since || !empty->placement ||
 	    c->converter.adds_hidden_key)

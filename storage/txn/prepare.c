@@ -2,7 +2,9 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "base/probe.h"
 #include "cluster/key.h"
+#include "cluster/write_block.h"
 #include "storage/raft/epoch.h"
 #include "storage/raft/riders.h"
 #include "storage/runtime/catalog.h"
@@ -128,6 +130,7 @@ st_prepare_append(struct st_prop *p, struct st_entry *e)
 	e->n_shared = shared_keys(p->m, shared);
 	e->writes = p->m->writes;
 	e->n_writes = p->m->n_writes;
+	e->block = p->block;
 	pending = st_group_append(g, e);
 	st_txns_hold(
 	    st_txns_part(g->txns, &e->txn, e->part), &g->locks, &p->locks);
@@ -299,15 +302,23 @@ struct err *
 st_prepare_serve(struct st_node *n, struct arena *a, const struct cl_prepare *m,
     uint64_t catalog, struct cl_proposed *out)
 {
-	struct prepare x = {.m = m, .txn = ST_MSG_TXN(m)};
+	struct cl_prepare whole = *m;
+	struct cl_write_set set = CL_WRITE_SET(m);
+	struct prepare x = {.m = &whole, .txn = ST_MSG_TXN(m)};
 	struct st_prop *p = &x.p;
 	enum cl_refusal why;
+	struct str block;
 
 	memset(out, 0, sizeof *out);
+	TRY(cl_block_expand(a, &set, &block));
+	CODE_PROBE("part_in_block", block.len > 0);
+	CL_SET_WRITES(&whole, set);
+	m = &whole;
 	as_proposal(&x);
 	*p = (struct st_prop){.node = n,
 	    .arena = a,
 	    .m = &x.as,
+	    .block = block,
 	    .out = out,
 	    .deadline_us = st_mono_of(n, m->deadline),
 	    .catalog = mutate("part_before_return") ? 0 : m->routed,

@@ -791,6 +791,7 @@ append(struct st_prop *p, cl_stamp stamp, bool applied)
 	if (applied) {
 		e.writes = p->m->writes;
 		e.n_writes = p->m->n_writes;
+		e.block = p->block;
 		e.op.reply = mutate("reply_not_kept") ? STR_NONE : p->reply;
 	}
 	pending = st_group_append(p->group, &e);
@@ -1089,6 +1090,8 @@ st_propose(struct st_node *n, struct arena *a, const struct cl_propose *m,
 	uint64_t from = world_mono_us(n->world);
 
 	memset(out, 0, sizeof *out);
+	TRY(st_prop_expand(&p));
+	m = p.m;
 	TRY(st_unchanged_take(&p));
 	TRY(st_prop_message(a, p.m));
 	if (m->placement == CL_PLACEMENT_CATALOG)

@@ -1,6 +1,8 @@
 /* Checks that a proposal is well-formed. */
+#include "base/probe.h"
 #include "cluster/chunk.h"
 #include "cluster/dropped.h"
+#include "cluster/write_block.h"
 #include "storage/txn/propose_int.h"
 
 static struct err *
@@ -95,6 +97,22 @@ st_prop_message(struct arena *a, const struct cl_propose *m)
 	for (uint32_t i = 0; i < m->n_writes; i++)
 		TRY(check_write(a, m, &m->writes[i]));
 	return check_size(a, m);
+}
+
+struct err *
+st_prop_expand(struct st_prop *p)
+{
+	struct cl_write_set set = CL_WRITE_SET(p->m);
+	struct cl_propose *whole;
+
+	TRY(cl_block_expand(p->arena, &set, &p->block));
+	if (!p->block.len)
+		return NULL;
+	CODE_PROBE("proposal_in_block", true);
+	whole = arena_dup(p->arena, p->m, sizeof *whole);
+	CL_SET_WRITES(whole, set);
+	p->m = whole;
+	return NULL;
 }
 
 /* A catalog row that does not decode would be there for ever. */

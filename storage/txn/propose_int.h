@@ -13,6 +13,8 @@ struct st_prop {
 	struct st_node *node;
 	struct arena *arena;
 	const struct cl_propose *m;
+	struct str
+	    block; /* m's writes as they arrived (write_block.h), or empty */
 	struct cl_proposed *out;
 	uint64_t deadline_us;
 	uint64_t catalog; /* the version by which it was routed or admitted */
@@ -34,6 +36,8 @@ struct st_prop {
 	bool predicted; /* its keys may turn out to be those of other rows */
 };
 
+/* If the message has a write block, replaces `m` by its expanded form. */
+struct err *st_prop_expand(struct st_prop *p);
 /* Is the message well-formed? */
 struct err *st_prop_message(struct arena *a, const struct cl_propose *m);
 /* Checks the catalog rows among its writes. */

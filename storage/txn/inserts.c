@@ -1,9 +1,10 @@
-#include "storage/task/inserts.h"
+#include "storage/txn/inserts.h"
 
 #include <stdlib.h>
 
 #include "cluster/row.h"
 #include "cluster/shards.h"
+#include "cluster/write_block.h"
 #include "expr/table.h"
 #include "storage/runtime/yield.h"
 #include "storage/txn/propose.h"
@@ -13,10 +14,14 @@
 #define PROPOSAL_BYTES (1u << 20)
 #define PROPOSAL_ROWS  8192u
 #define YIELDING_ROWS  1024u /* if clients are active */
-#define IN_FLIGHT_MAX  16u
+#define IN_FLIGHT_MAX  32u
+/* For shared keys. Each attempt leaves out those that stopped the one before.
+ */
+#define SHARED_ATTEMPTS    4u
+#define SHARED_DEADLINE_MS 3000u
 
 struct writing {
-	const struct st_inserts *inserts;
+	struct st_inserts *inserts;
 	struct st_node *node;
 	struct arena *arena;
 	struct st_insert **sorted;
@@ -64,64 +69,154 @@ proposal_of(const struct writing *w, struct arena *a, struct st_insert **run,
 	    .epoch = x->placement->slots[run[0]->group].epoch,
 	    .conds = NEW_N(a, struct cl_cond, n + 1),
 	    .writes = NEW_N(a, struct cl_write, n),
-	    .after = x->as_of};
+	    .after = x->after};
 	struct buf id;
 
 	st_propose_own(w->node, a, &m);
+	if (x->shared)
+		m.deadline = st_propose_deadline(w->node, SHARED_DEADLINE_MS);
 	buf_init(&id, a);
 	buf_be32(&id, x->table);
 	m.conds[m.n_conds++] =
 	    (struct cl_cond){CL_COND_SCHEMA, buf_view(&id), x->version};
 	for (uint32_t i = 0; i < n; i++) {
-		m.conds[m.n_conds++] =
-		    (struct cl_cond){(uint8_t)x->cond, run[i]->key, x->as_of};
+		if (x->cond)
+			m.conds[m.n_conds++] = (struct cl_cond){
+			    (uint8_t)x->cond, run[i]->key, x->as_of};
 		m.writes[m.n_writes++] =
 		    (struct cl_write){CL_WRITE_PUT, run[i]->key, run[i]->value};
 	}
 	return m;
 }
 
-static enum st_insert_outcome
-compare(struct str value, struct str there)
+struct compression {
+	struct arena *arena; /* a root */
+	struct cl_write_set set;
+};
+
+static void
+compress_job(struct kv *kv, void *arg)
 {
-	return there.len == value.len && str_eq(str_skip(there, CL_ROW_HEADER),
-					     str_skip(value, CL_ROW_HEADER))
-		   ? ST_INSERT_EQUAL
-		   : ST_INSERT_TAKEN;
+	struct compression *c = arg;
+
+	(void)kv;
+	(void)cl_block_make(c->arena, &c->set);
 }
 
-/* Proposes inserts of one group, and returns how many are left. A false answer
- * names some of the keys that are taken. */
-static uint32_t
-propose(struct writing *w, struct arena *a, struct st_insert **run, uint32_t n)
+/* On an engine thread, because the loop serves Raft. */
+static void
+compress(const struct writing *w, struct arena *root, struct cl_propose *m)
 {
-	struct cl_propose m = proposal_of(w, a, run, n);
-	const struct cl_proposed *answer = NULL;
-	uint32_t named = 0, left = 0;
-	struct st_reached got;
+	struct compression c = {root, CL_WRITE_SET(m)};
 
-	if (st_reach(w->node, a, (struct st_gid){m.placement, m.slot, m.epoch},
-		CL_MSG_PROPOSE, &m, st_mono_of(w->node, m.deadline), &got) &&
-	    got.kind == CL_MSG_PROPOSED)
-		answer = got.msg;
-	for (uint32_t i = 0; answer && i < n; i++)
+	if (m->n_writes < CL_BLOCK_WRITES_MIN ||
+	    !cl_has_level(w->inserts->catalog, CL_FEATURE_WRITE_BLOCKS))
+		return;
+	engine_run(
+	    w->node->engine, ENGINE_LANE_POOL, ENGINE_READ, compress_job, &c);
+	CL_SET_WRITES(m, c.set);
+}
+
+static void
+note_taken(struct st_inserts *x, struct st_insert *insert, struct str there)
+{
+	struct str value = insert->value;
+
+	insert->found = arena_str(x->arena, there);
+	insert->outcome =
+	    there.len == value.len && str_eq(str_skip(there, CL_ROW_HEADER),
+					  str_skip(value, CL_ROW_HEADER))
+		? ST_INSERT_EQUAL
+		: ST_INSERT_TAKEN;
+}
+
+/* Keeps the inserts that the answer has not decided, and returns their number.
+ * An answer names some of the keys that are taken or locked. */
+static uint32_t
+take_answer(struct st_inserts *x, const struct cl_proposed *answer,
+    struct st_insert **run, uint32_t n)
+{
+	uint32_t n_named =
+	    answer->outcome == CL_FALSE || x->shared ? answer->n_rows : 0;
+	uint32_t named = 0, left = 0;
+
+	for (uint32_t i = 0; i < n; i++)
 		if (answer->outcome == CL_APPLIED)
 			run[i]->outcome = ST_INSERT_WRITTEN;
-		else if (answer->outcome == CL_FALSE &&
-			 named < answer->n_rows &&
+		else if (named < n_named &&
 			 str_eq(answer->rows[named].key, run[i]->key))
-			run[i]->outcome =
-			    compare(run[i]->value, answer->rows[named++].value);
+			note_taken(x, run[i], answer->rows[named++].value);
 		else
 			run[left++] = run[i];
-	if (answer && left < n)
-		return left;
-	w->error = answer && answer->reason == CL_REFUSE_FULL
-		       ? ERR(w->arena, ERRCODE_DISK_FULL,
-			     "a storage node has no disk space for the copy of "
-			     "the table")
-		       : unavailable(w->arena);
-	return 0;
+	return left;
+}
+
+/* Proposes inserts of one group, and updates *n to those that are left. */
+static struct err *
+propose(struct writing *w, struct st_insert **run, uint32_t *n)
+{
+	struct st_scratch *s = st_scratch_new(w->node, "proposal");
+	struct cl_propose m = proposal_of(w, s->arena, run, *n);
+	const struct cl_proposed *answer;
+	struct st_reached got;
+	uint32_t before = *n;
+	bool full = false;
+
+	compress(w, s->arena, &m);
+	if (st_reach(w->node, s->arena,
+		(struct st_gid){m.placement, m.slot, m.epoch}, CL_MSG_PROPOSE,
+		&m, st_mono_of(w->node, m.deadline), &got) &&
+	    got.kind == CL_MSG_PROPOSED) {
+		answer = got.msg;
+		full = answer->reason == CL_REFUSE_FULL;
+		*n = take_answer(w->inserts, answer, run, before);
+	}
+	st_scratch_free(s);
+	if (*n < before)
+		return NULL;
+	return full ? ERR(w->arena, ERRCODE_DISK_FULL,
+			  "a storage node has no disk space for the copy of "
+			  "the table")
+		    : unavailable(w->arena);
+}
+
+/* How many of the first `n` inserts the next proposal takes. */
+static uint32_t
+proposal_length(const struct writing *w, struct st_insert **run, uint32_t n)
+{
+	uint32_t most =
+	    st_yield_is_wanted(w->node) ? YIELDING_ROWS : PROPOSAL_ROWS;
+	size_t bytes = 0;
+	uint32_t i;
+
+	for (i = 0; i < n && i < most; i++) {
+		bytes += 2 * run[i]->key.len + run[i]->value.len;
+		if (i && bytes > PROPOSAL_BYTES)
+			break;
+	}
+	return i;
+}
+
+static bool
+is_stopped(const struct writing *w)
+{
+	return w->error && !w->inserts->shared;
+}
+
+static struct err *
+write_group(struct writing *w, struct st_insert **run, uint32_t n)
+{
+	for (uint32_t at = 0; at < n && !is_stopped(w);) {
+		uint32_t length = proposal_length(w, run + at, n - at);
+
+		for (uint32_t left = length, attempts = 0; left; attempts++) {
+			if (w->inserts->shared && attempts == SHARED_ATTEMPTS)
+				return unavailable(w->arena);
+			TRY(propose(w, run + at, &left));
+		}
+		at += length;
+	}
+	return NULL;
 }
 
 static void
@@ -129,26 +224,17 @@ writer(void *arg)
 {
 	struct writing *w = arg;
 
-	while (w->taken < w->n && !w->error) {
-		struct arena *a = arena_new(w->arena, "proposal");
+	while (w->taken < w->n && !is_stopped(w)) {
 		struct st_insert **run = &w->sorted[w->taken];
-		uint32_t most =
-		    st_yield_is_wanted(w->node) ? YIELDING_ROWS : PROPOSAL_ROWS;
-		size_t bytes = 0;
+		struct err *e;
 		uint32_t n = 0;
 
-		for (; w->taken < w->n && n < most &&
-		       run[n]->group == run[0]->group;
-		     w->taken++, n++) {
-			bytes += 2 * run[n]->key.len + run[n]->value.len;
-			if (n && bytes > PROPOSAL_BYTES)
-				break;
-		}
-		while (n) {
-			n = propose(w, a, run, n);
-			arena_reset(a);
-		}
-		arena_free(a);
+		for (; w->taken < w->n && run[n]->group == run[0]->group;
+		     w->taken++)
+			n++;
+		e = write_group(w, run, n);
+		if (e)
+			w->error = e;
 	}
 	if (--w->fibers == 0)
 		cond_signal(&w->ended);
@@ -192,9 +278,9 @@ sort_pending(struct writing *w)
 }
 
 struct err *
-st_inserts_write(struct st_inserts *x)
+st_inserts_write(struct st_inserts *x, struct arena *a)
 {
-	struct writing w = {x, x->page->node, x->page->arena,
+	struct writing w = {x, x->node, a,
 	    NEW_N(x->arena, struct st_insert *, x->n + 1), .error = NULL};
 	uint32_t groups = 0;
 

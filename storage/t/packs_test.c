@@ -213,7 +213,10 @@ replace_at_cursor(struct kv *kv, struct writer *w, uint32_t n)
 			    value_of(bytes, *version));
 		else
 			put_version(kv, w->file, w->at, *version);
-		step(w, true);
+		if (n % 3)
+			step(w, true);
+		else /* to the same record, or one of the next */
+			seek(w, (w->at + *version % 3) % KEYS, true);
 	}
 }
 
@@ -688,7 +691,46 @@ a_rollback_brings_a_pack_back(void)
 	in_rig(RIG_MEM, roll_back_a_purge);
 }
 
+/* ---- seeks within a pack ---- */
+
+static void
+seek_and_replace(struct kv *kv, void *arg)
+{
+	const struct range *r = arg;
+	struct kv_cur *c = kv_open(kv, KV_ROWS);
+	char bytes[VALUE_MAX];
+	struct key room;
+	struct str k, v;
+
+	kv_expect_run(kv, KV_ROWS, r->end - r->first);
+	for (uint32_t n = r->first; n < r->end; n++) {
+		CHECK(
+		    kv_seek(c, key_of(&room, n), &k, &v) && number_of(k) == n);
+		kv_replace(c, key_of(&room, n), value_of(bytes, 90));
+	}
+}
+
+static void
+count_rewrites(struct rig *r)
+{
+	struct range all = {0, 10 * ST_PACK_RECORDS, 1, false};
+	uint64_t before = metric_total(M_ENGINE_PACKS_CHANGED);
+
+	st_packs_configure(r->engine->packs, 8);
+	engine_run(r->engine, 1, ENGINE_WRITE, put_run, &all);
+	engine_run(r->engine, 1, ENGINE_WRITE, seek_and_replace, &all);
+	CHECK(metric_total(M_ENGINE_PACKS_CHANGED) - before == 10);
+}
+
+static void
+a_job_that_seeks_each_row_rewrites_each_pack_once(void)
+{
+	in_rig(RIG_MEM, count_rewrites);
+}
+
 CU_MAIN("packs",
+    {"a_job_that_seeks_each_row_rewrites_each_pack_once",
+	a_job_that_seeks_each_row_rewrites_each_pack_once},
     {"a_rollback_brings_a_pack_back", a_rollback_brings_a_pack_back},
     {"jobs_see_single_records", jobs_see_single_records},
     {"packs_are_stored_only_once_allowed", packs_are_stored_only_once_allowed},

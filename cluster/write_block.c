@@ -14,6 +14,8 @@
 /* A shorter series of preconditions is sent as it is. */
 #define SERIES_MIN 4u
 
+uint32_t cl_block_writes_min = CL_BLOCK_WRITES_MIN;
+
 struct header {
 	uint64_t count, size, hash;
 	struct str compressed;
@@ -175,7 +177,7 @@ cl_block_make(struct arena *a, struct cl_write_set *set)
 {
 	struct str list, block;
 
-	if (set->n_writes < CL_BLOCK_WRITES_MIN ||
+	if (set->n_writes < cl_block_writes_min ||
 	    set->n_writes > CL_WRITES_MAX || set->n_conds > CL_CONDS_MAX)
 		return false;
 	list = list_of(a, set);

@@ -24,6 +24,9 @@
 #define CL_BLOCK_FORMAT     1
 #define CL_BLOCK_WRITES_MIN 64u
 
+/* That limit. Only the simulator lowers it, before a run begins. */
+extern uint32_t cl_block_writes_min;
+
 /* The lists of a PROPOSE or a PREPARE. */
 struct cl_write_set {
 	struct cl_cond *conds;

@@ -350,7 +350,7 @@ with_write_block(struct gw_peers *all, uint16_t kind, const void *msg)
 		set = CL_WRITE_SET(part);
 	else
 		return msg;
-	if (set.n_writes < CL_BLOCK_WRITES_MIN || !all->newest ||
+	if (set.n_writes < cl_block_writes_min || !all->newest ||
 	    !cl_has_level(all->newest, CL_FEATURE_WRITE_BLOCKS) ||
 	    !cl_block_make(all->out, &set))
 		return msg;

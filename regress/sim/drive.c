@@ -7,6 +7,7 @@
 
 #include "base/metrics.h"
 #include "base/mutate.h"
+#include "cluster/write_block.h"
 #include "gateway/worker/stmt.h"
 #include "regress/sim/replicas.h"
 #include "regress/sim/rest.h"
@@ -968,6 +969,8 @@ run_new(const struct run_opts *o)
 
 	r->sim = s;
 	r->opts = *o;
+	/* Few scenarios write as many rows at once as a real block needs. */
+	cl_block_writes_min = o->seed % 2 ? CL_BLOCK_WRITES_MIN : 4;
 	sim_trace_to(s, o->trace);
 	set_shape(r, &fc);
 	r->fleet = fleet_new(s, &fc);

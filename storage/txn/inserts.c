@@ -109,7 +109,7 @@ compress(const struct writing *w, struct arena *root, struct cl_propose *m)
 {
 	struct compression c = {root, CL_WRITE_SET(m)};
 
-	if (m->n_writes < CL_BLOCK_WRITES_MIN ||
+	if (m->n_writes < cl_block_writes_min ||
 	    !cl_has_level(w->inserts->catalog, CL_FEATURE_WRITE_BLOCKS))
 		return;
 	engine_run(

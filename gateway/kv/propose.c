@@ -831,8 +831,13 @@ gw_propose_run(
 		if (w->ops->mono_us(w) + CANCEL_GRACE_US < r.limit_us)
 			r.limit_us = w->ops->mono_us(w) + CANCEL_GRACE_US;
 	}
-	if (r.cancelled)
-		fiber_cancel(fiber_self());
+	if (!r.cancelled)
+		return;
+	fiber_cancel(fiber_self());
+	/* The errors that were made meanwhile could not see the cancel. */
+	for (size_t i = 0; i < n; i++)
+		if (ps[i].outcome == GW_END_FAILED)
+			ps[i].err = proposal_failed(&r, &ps[i]);
 }
 
 const struct cl_proposed *

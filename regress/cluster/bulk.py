@@ -1,5 +1,8 @@
 #!/usr/bin/python3
 """Write sets of many slices are atomic, and need little memory."""
+import threading
+import time
+
 import psycopg2
 
 from lib import Cluster, main
@@ -127,6 +130,32 @@ def statements_write_more_than_the_session_may_hold():
     cluster.query("delete from big where id > 0")
     equal(cluster.query("select count(*) from big"), [(rows,)])
     check(cluster.gateways[0].status_kb("RssAnon") < 96 * MB, "it is in memory")
+
+
+@claim
+def a_cancel_at_any_moment_of_a_large_update_gives_57014():
+    c = cluster.connect()
+    cur = c.cursor()
+    cur.execute("create table cancelled as select g k, 0 n, " + PAD +
+                " from generate_series(1, 8000) g")
+    begun = time.monotonic()
+    cur.execute("update cancelled set n = n + 1")
+    seconds, done, unknown, tries = time.monotonic() - begun, 1, 0, 20
+    for i in range(tries):
+        c = cluster.connect()
+        timer = threading.Timer(seconds * i / tries, c.cancel)
+        timer.start()
+        try:
+            c.cursor().execute("update cancelled set n = n + 1")
+            done += 1
+        except psycopg2.Error as e:
+            # A node that stalls during the commit leaves the outcome unknown.
+            check(e.pgcode in ("57014", "40003"), f"{e.pgcode}: {e}")
+            unknown += e.pgcode == "40003"
+        timer.join()
+        c.close()
+    [(low, high)] = cluster.query("select min(n), max(n) from cancelled")
+    check(done <= low == high <= done + unknown, f"{low} to {high} after {done}")
 
 
 main(before)

@@ -703,14 +703,71 @@ unknown(struct arena *a, const char *what, unsigned v)
 	    "Start the release that wrote the log, or a newer one.");
 }
 
+static bool
+get_body(struct arena *a, struct cur *c, struct st_entry *e)
+{
+	bool ok = true;
+
+	switch (e->kind) {
+	case ST_ENTRY_EMPTY:
+	case ST_ENTRY_OUTCOMES:
+		break;
+	case ST_ENTRY_PROPOSAL:
+		ok = get_proposal(a, c, e);
+		break;
+	case ST_ENTRY_SCHEMA:
+		e->table = cur_le32(c);
+		e->version = cur_le32(c);
+		if (e->table == CL_MARK_FROZEN)
+			e->kind = ST_ENTRY_FREEZE;
+		break;
+	case ST_ENTRY_FREEZE:
+		e->version = cur_le32(c);
+		ok = get_ranges(c, e);
+		break;
+	case ST_ENTRY_FORGET:
+		ok = get_forget(a, c, e);
+		break;
+	case ST_ENTRY_PREPARE:
+		ok = get_prepare(a, c, e);
+		break;
+	case ST_ENTRY_DECIDE:
+		ok = get_decide(a, c, e);
+		break;
+	case ST_ENTRY_RESOLVE:
+		ok = get_outcome(c, e);
+		break;
+	case ST_ENTRY_SETTLED:
+		ok = get_settled(a, c, e);
+		break;
+	case ST_ENTRY_RESOLVE_SOME:
+		ok = get_outcome(c, e);
+		e->upto = cur_le64(c);
+		break;
+	case ST_ENTRY_MEMBERS:
+		ok = get_members(a, c, e);
+		break;
+	case ST_ENTRY_LEAVE:
+		ok = get_leave(a, c, e);
+		break;
+	case ST_ENTRY_ADOPT:
+		ok = get_adopt(a, c, e);
+		break;
+	case ST_ENTRY_SPLIT:
+		e->version = cur_le32(c);
+		ok = e->version >= 2 && e->version <= CL_SLOTS_MAX;
+		break;
+	}
+	return ok;
+}
+
 struct err *
 st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 {
 	struct cur c = cur_of(bytes);
 	unsigned format = cur_u8(&c);
 	unsigned flagged = cur_u8(&c), kind;
-	bool ok = true,
-	     has_block = flagged & ST_ENTRY_BLOCK && may_have_block(flagged);
+	bool has_block = flagged & ST_ENTRY_BLOCK && may_have_block(flagged);
 	struct str block = STR_NONE;
 
 	memset(e, 0, sizeof *e);
@@ -736,60 +793,10 @@ st_entry_decode(struct arena *a, struct str bytes, struct st_entry *e)
 	if (flagged != kind && kind <= ST_ENTRY_OUTCOMES &&
 	    !get_riders(a, &c, e))
 		return malformed(a);
-	switch (kind) {
-	case ST_ENTRY_EMPTY:
-	case ST_ENTRY_OUTCOMES:
-		break;
-	case ST_ENTRY_PROPOSAL:
-		ok = get_proposal(a, &c, e);
-		break;
-	case ST_ENTRY_SCHEMA:
-		e->table = cur_le32(&c);
-		e->version = cur_le32(&c);
-		if (e->table == CL_MARK_FROZEN)
-			e->kind = ST_ENTRY_FREEZE;
-		break;
-	case ST_ENTRY_FREEZE:
-		e->version = cur_le32(&c);
-		ok = get_ranges(&c, e);
-		break;
-	case ST_ENTRY_FORGET:
-		ok = get_forget(a, &c, e);
-		break;
-	case ST_ENTRY_PREPARE:
-		ok = get_prepare(a, &c, e);
-		break;
-	case ST_ENTRY_DECIDE:
-		ok = get_decide(a, &c, e);
-		break;
-	case ST_ENTRY_RESOLVE:
-		ok = get_outcome(&c, e);
-		break;
-	case ST_ENTRY_SETTLED:
-		ok = get_settled(a, &c, e);
-		break;
-	case ST_ENTRY_RESOLVE_SOME:
-		ok = get_outcome(&c, e);
-		e->upto = cur_le64(&c);
-		break;
-	case ST_ENTRY_MEMBERS:
-		ok = get_members(a, &c, e);
-		break;
-	case ST_ENTRY_LEAVE:
-		ok = get_leave(a, &c, e);
-		break;
-	case ST_ENTRY_ADOPT:
-		ok = get_adopt(a, &c, e);
-		break;
-	case ST_ENTRY_SPLIT:
-		e->version = cur_le32(&c);
-		ok = e->version >= 2 && e->version <= CL_SLOTS_MAX;
-		break;
-	default:
-		if (cur_ok(&c))
-			return unknown(a, "kind", flagged);
-	}
-	return ok && cur_done(&c) && (!has_block || get_block(a, block, e))
+	if (cur_ok(&c) && (kind < ST_ENTRY_EMPTY || kind > ST_ENTRY_FREEZE))
+		return unknown(a, "kind", flagged);
+	return get_body(a, &c, e) && cur_done(&c) &&
+		       (!has_block || get_block(a, block, e))
 		   ? NULL
 		   : malformed(a);
 }

@@ -218,27 +218,35 @@ want_key(struct wanting *w, const struct cl_table *t, struct str key,
 
 /* ---- asking ---- */
 
+static bool
+has_changed(const struct want *x, const struct gw_point *p)
+{
+	struct cl_row_head head;
+
+	return x->stamp &&
+	       (!cl_row_head(p->value, &head) || head.stamp != x->stamp);
+}
+
 /* A write checks what it has read only when it lacks the lock. So the lock of a
- * row that has changed or appeared since the read is not recorded. */
+ * row that has appeared since the read is not recorded. */
 static void
 take_row(struct gw_rowlocks *l, const struct want *x, const struct gw_point *p)
 {
-	struct str value = p->value;
-	struct cl_row_head head;
-
 	gw_rowlocks_imply(
 	    l, x->table->id, (enum cl_row_lock)(x->lock - SQL_ROW_KEY_SHARE));
-	if (x->absent && value.len)
-		return;
-	if (x->stamp && (!cl_row_head(value, &head) || head.stamp != x->stamp))
-		return;
-	gw_rowlocks_have(l, x->table, x->key, x->lock, value, p->token);
+	if (!x->absent || !p->value.len)
+		gw_rowlocks_have(
+		    l, x->table, x->key, x->lock, p->value, p->token);
 }
 
+/* The wanted keys follow from the rows as they were read. If one of those has
+ * changed, its key may be vacant or another row's, and its unique values and
+ * parents may be others. So no lock is kept, and the writes ask with LOCK. */
 static void
 ask(const struct wanting *w, struct arena *a, struct sql_overlap *overlap)
 {
 	struct gw_point *points = NEW_N(a, struct gw_point, w->n);
+	uint32_t before = gw_rowlocks_savepoint(w->stmt->locks);
 
 	for (uint32_t i = 0; i < w->n; i++)
 		points[i] = (struct gw_point){w->wants[i].table,
@@ -248,6 +256,11 @@ ask(const struct wanting *w, struct arena *a, struct sql_overlap *overlap)
 			(w->predicted && w->wants[i].lock > SQL_ROW_KEY_SHARE)};
 	if (!gw_points_lock(w->stmt, a, points, w->n, overlap, NULL))
 		return;
+	for (uint32_t i = 0; i < w->n; i++)
+		if (has_changed(&w->wants[i], &points[i])) {
+			gw_rowlocks_back(w->stmt->locks, before);
+			return;
+		}
 	for (uint32_t i = 0; i < w->n; i++)
 		take_row(w->stmt->locks, &w->wants[i], &points[i]);
 }

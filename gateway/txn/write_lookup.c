@@ -331,18 +331,21 @@ note_taken(const struct writing *wr, const struct sql_write *w, cl_stamp stamp)
 	    wr->os->rules.reads, wr->arena, w->table, w->key, stamp);
 }
 
-/* The transaction's own row is a duplicate that needs no request. */
-static void
+/* The transaction's own row is a duplicate that needs no request, and no
+ * stronger lock. Returns whether write i has met one. */
+static bool
 note_own_duplicate(struct lookup *l, size_t i)
 {
 	struct writing *wr = l->wr;
 	const struct gw_row_change *c;
 
 	if (!wr->os->src.stmt->locks || !fails_if_taken(wr, &wr->w[i]))
-		return;
+		return false;
 	c = change_now(wr, &wr->w[i]);
-	if (c && !gw_change_deletes(c))
-		l->fails = wr->taken[i] = true;
+	if (!c || gw_change_deletes(c))
+		return false;
+	l->fails = wr->taken[i] = true;
+	return true;
 }
 
 /* Among several rows, an earlier one may be a duplicate by a later index. */
@@ -379,10 +382,8 @@ look_below(struct lookup *l, struct kind kind)
 		    (what.table->index && l->outdated[wr->w[i].edit]) ||
 		    is_moot(l, &wr->w[i]) || !is_alike(&wr->w[i], &wr->w[from]))
 			continue;
-		if (!must_look(wr, &wr->w[i])) {
-			note_own_duplicate(l, i);
+		if (note_own_duplicate(l, i) || !must_look(wr, &wr->w[i]))
 			continue;
-		}
 		/* This makes the leader answer, not the row that was kept. */
 		what.lock.relies |= wr->rereads || was_taken(wr, &wr->w[i]) ||
 				    sql_unique_is_guard(&wr->w[i]);

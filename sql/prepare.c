@@ -730,6 +730,7 @@ sql_open(struct arena *a, const struct sql_env *env,
 	c->arena = a;
 	c->prepared = p;
 	TRY(sql_exec_new(a, env, p->plan, params, src, &c->exec));
+	c->exec->is_cursor = p->row_keys != NULL;
 	sql_prediction_watch(c->exec, p->needs);
 	e = sql_check_searches(c->exec);
 	/* Key ranges take the parameters of the first fetch. */

@@ -32,6 +32,7 @@ struct sql_exec {
 	bool alone;     /* in a transaction of a part of its rows */
 	uint32_t ahead; /* levels of sql_cascade_ahead */
 	uint64_t asked; /* see sql_ask */
+	bool is_cursor; /* it lasts while other statements run */
 	uint32_t ticks;
 	struct sql_temp *temp;   /* sql_temp_of */
 	bool explain;            /* plan only: subqueries do not run */

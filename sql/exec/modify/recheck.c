@@ -92,6 +92,18 @@ lock_keys(const struct pending *p, const struct sql_get_req *req)
 	return NULL;
 }
 
+/* A row that has moved was locked during the statement, so SKIP LOCKED may omit
+ * it. But that lock may have ended long before a cursor's FETCH. */
+static bool
+skips_moved_rows(const struct pending *p)
+{
+	const struct sql_exec *x = p->x;
+
+	while (x->parent)
+		x = x->parent;
+	return p->req->lock.wait == SQL_ROW_SKIP && !x->is_cursor;
+}
+
 /* Whether the key may have lost the row that was read. A changed row may be
  * another one, which has taken over the key. */
 static bool
@@ -103,9 +115,7 @@ is_in_doubt(const struct pending *p, const struct sql_recheck *r)
 		return true;
 	if (p->trusts_keys)
 		return r->found && r->row.occupant == CL_OCCUPANT_OTHER;
-	/* A row that has moved was locked during the statement. */
-	return p->req->lock.wait != SQL_ROW_SKIP &&
-	       !mutate("moved_row_skipped");
+	return !skips_moved_rows(p) && !mutate("moved_row_skipped");
 }
 
 static struct sql_row_trace
@@ -147,6 +157,12 @@ follow(struct pending *p)
 	for (uint32_t i = 0; i < n; i++) {
 		struct sql_recheck *r = p->rows[i];
 
+		/* SKIP LOCKED does not fail for a row that it cannot follow: an
+		 * absent one may merely be locked. */
+		if (p->req->lock.wait == SQL_ROW_SKIP && !src->repeatable &&
+		    (ts[i].fate == SQL_FATE_LEFT ||
+			ts[i].fate == SQL_FATE_UNKNOWN))
+			continue;
 		switch (ts[i].fate) {
 		case SQL_FATE_STAYED:
 			break;

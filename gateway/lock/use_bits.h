@@ -17,7 +17,7 @@ enum gw_use {
 	GW_IS_WRITING = 8,
 	GW_IN_SNAPSHOT = 16, /* any use above READ COMMITTED */
 	/* In an earlier statement. The transaction has neither written nor
-	 * locked the relation, so no node knows it. */
+	 * locked the relation or its rows, so no node knows it. */
 	GW_HAS_ONLY_READ = 32,
 	GW_MAY_READ_AGAIN = 64, /* a block reads it without a table lock */
 	/* Has written it in a snapshot that `needs_unread`, or has removed a

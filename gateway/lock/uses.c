@@ -214,6 +214,7 @@ reach_table(const struct gw_stmt *s, const struct cl_table *t, unsigned to)
 		if (!writes)
 			note_passed_gate(s->view->uses, x);
 		(void)note_access(s->view->uses, writes ? &x->write : &x->read);
+		x->has_rows |= writes;
 		x->may_write_later |=
 		    (s->view->uses->intent & GW_TO_READ_THEN_WRITE) != 0;
 		if (!writes)
@@ -396,6 +397,10 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 		uses |=
 		    GW_HAS_WRITTEN | (x->without_key ? GW_WRITES_UNLOCKED : 0);
 	else if (is_earlier(u, &x->read) && !x->lock.first_portal)
+		uses |= GW_HAS_ONLY_READ;
+	/* A locking clause has found no row, or its cursor has fetched none. */
+	if (uses & GW_MAY_READ_AGAIN && is_earlier(u, &x->write) &&
+	    !x->has_rows)
 		uses |= GW_HAS_ONLY_READ;
 	if (!uses || !u->in_snapshot)
 		return uses;

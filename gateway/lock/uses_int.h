@@ -27,6 +27,7 @@ struct use {
 	uint64_t load_statement;   /* the last COPY */
 	uint64_t needed_statement; /* the last one that names it for its rows */
 	bool read_in_block, without_key, overtaken;
+	bool has_rows; /* it has locked or written some, even if undone */
 	bool may_write_later; /* read with GW_TO_READ_THEN_WRITE */
 	bool passed_idle;     /* a lasting gate, whose owner was idle */
 };

@@ -3,9 +3,9 @@
 #include "gateway/txn/guess.h"
 #include "gateway/txn/overlay_int.h"
 
-/* A speculative pass only records its locks. A locking clause also leaves
- * preconditions in the buffer, which would fail the COMMIT without their locks.
- */
+/* A speculative pass only records its locks. A locking clause and a foreign
+ * key's check also leave preconditions in the buffer, which would fail the
+ * COMMIT without their locks. */
 struct sql_lock_mark
 gw_overlay_lock_mark(
     struct sql_source *s, struct arena *a, const struct sql_lock_req *lock)
@@ -19,7 +19,7 @@ gw_overlay_lock_mark(
 		mark.savepoint = gw_guesses_mark(guesses) + 1;
 	else
 		mark = gw_source_lock_mark(s, a, lock);
-	if (!mark.savepoint || !lock->relies)
+	if (!mark.savepoint || !(lock->relies || lock->stays))
 		return mark;
 	mark.state = buffer = NEW(a, struct gw_overlay_mark);
 	*buffer = gw_overlay_mark(os->overlay);

@@ -580,16 +580,33 @@ get_in_partitions(const struct sql_foreign *k, struct sql_source *src,
 }
 
 struct err *
+sql_foreign_lock_parents(const struct sql_foreign *k, struct sql_source *src,
+    struct arena *a, const struct str *keys, uint32_t n, bool *busy,
+    bool *found)
+{
+	const struct sql_get_req what = {.fresh = true,
+	    .anywhere = true,
+	    .lock.stays = true,
+	    .lock.admits_newer = k->routes != NULL,
+	    .lock.strength = SQL_ROW_KEY_SHARE,
+	    .lock.busy = busy};
+
+	return (k->routes ? get_in_partitions : get_in_table)(
+	    k, src, a, what, keys, n, found);
+}
+
+struct err *
 sql_foreign_parents(const struct sql_foreign *k, struct sql_source *src,
     struct arena *a, const struct str *keys, uint32_t n, bool stays,
     bool *found)
 {
 	const struct sql_get_req what = {.fresh = true,
 	    .anywhere = true,
-	    .lock.stays = stays,
-	    .lock.admits_newer = k->routes != NULL,
-	    .lock.strength = stays ? SQL_ROW_KEY_SHARE : SQL_ROW_FREE};
+	    .lock.admits_newer = k->routes != NULL};
 
+	if (stays)
+		return sql_foreign_lock_parents(
+		    k, src, a, keys, n, NULL, found);
 	return (k->routes ? get_in_partitions : get_in_table)(
 	    k, src, a, what, keys, n, found);
 }

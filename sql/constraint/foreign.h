@@ -125,6 +125,10 @@ struct err *sql_children_any(const struct sql_foreign *k,
 struct err *sql_foreign_parents(const struct sql_foreign *k,
     struct sql_source *src, struct arena *a, const struct str *keys, uint32_t n,
     bool stays, bool *found);
+/* As with `stays`. `busy` is as in struct sql_lock_req, and may be NULL. */
+struct err *sql_foreign_lock_parents(const struct sql_foreign *k,
+    struct sql_source *src, struct arena *a, const struct str *keys, uint32_t n,
+    bool *busy, bool *found);
 /* As with `stays`, but locks nothing. It is for the parents of children that
  * only change their primary keys. */
 struct err *sql_foreign_kept_parents(const struct sql_foreign *k,

@@ -378,6 +378,7 @@ note_up(struct sql_exec *x, struct arena *a, struct sql_tie *t,
 		return NULL;
 	}
 	key = arena_str(kept, key);
+	t->order = e->order;
 	t->needs = arena_more(kept, t->needs, t->n, &t->cap, sizeof *t->needs);
 	t->needs[t->n++] = (struct sql_need){key,
 	    sql_row_copy(kept, e->next, t->k->child->n_columns),

@@ -11,6 +11,7 @@
 #include "sql/constraint/action.h"
 #include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_route.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/exec/constraint/ties_int.h"
 #include "sql/trigger/fire.h"
 
@@ -30,43 +31,83 @@ is_needed(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
 		   : NULL;
 }
 
+/* Its items are needs of one foreign key. */
+struct parent_search {
+	struct sql_lock_batch batch;
+	const struct sql_foreign *k;
+	const struct sql_need *needs;
+	bool *found;
+	/* The needs before this one have been looked up, and the parents that
+	 * were found are locked. */
+	uint32_t end;
+};
+
 /* Looks up the parents of those of n needs that are `kept`, or of the others.
  */
 static struct err *
-find_parents(struct sql_exec *x, const struct sql_foreign *k, struct arena *a,
-    const struct sql_need *needs, uint32_t n, bool kept, bool *found)
+find_parents(
+    const struct parent_search *s, size_t from, size_t n, bool kept, bool *busy)
 {
+	struct sql_source *src = s->batch.src;
+	struct arena *a = s->batch.arena;
 	struct str *keys = NEW_N(a, struct str, n + 1);
 	bool *there = NEW_N(a, bool, n + 1);
 	uint32_t count = 0;
 
-	for (uint32_t i = 0; i < n; i++)
-		if (needs[i].kept == kept)
-			keys[count++] = needs[i].key;
-	TRY(kept ? sql_foreign_kept_parents(k, x->src, a, keys, count, there)
-		 : sql_foreign_parents(k, x->src, a, keys, count, true, there));
-	while (n-- > 0)
-		if (needs[n].kept == kept)
-			found[n] = there[--count];
+	for (size_t i = from; i < from + n; i++)
+		if (s->needs[i].kept == kept)
+			keys[count++] = s->needs[i].key;
+	if (!count)
+		return NULL;
+	TRY(kept ? sql_foreign_kept_parents(s->k, src, a, keys, count, there)
+		 : sql_foreign_lock_parents(
+		       s->k, src, a, keys, count, busy, there));
+	for (size_t i = from + n; i-- > from;)
+		if (s->needs[i].kept == kept)
+			s->found[i] = there[--count];
 	return NULL;
 }
 
-/* Of the next needs, as many as are looked for at once: the first that is not
- * met.  Nobody meets one without a key, and those behind it do not matter. */
+/* A missing parent is reported before a later one is awaited. A search that
+ * backs off has released the earlier parents for its wait, so it goes on. */
+static struct err *
+lock_parents(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
+{
+	struct parent_search *s = CONTAINER(b, struct parent_search, batch);
+
+	TRY(find_parents(s, from, n, false, busy));
+	TRY(find_parents(s, from, n, true, NULL));
+	if (!busy && b->order == SQL_BACKING_OFF)
+		return NULL;
+	for (size_t i = from; i < from + n; i++)
+		b->stop |= !s->found[i];
+	if (b->stop)
+		s->end = (uint32_t)(from + n);
+	return NULL;
+}
+
+/* Checks some of the needs from *at on, and advances *at. Sets *out to the
+ * first that is not met. One without a key never is. */
 static struct err *
 first_of_batch(struct sql_exec *x, const struct sql_tie *t, struct arena *a,
-    uint32_t from, const struct sql_need **out)
+    uint32_t *at, const struct sql_need **out)
 {
-	const struct sql_need *needs = &t->needs[from];
+	const struct sql_need *needs = &t->needs[*at];
 	bool *found = NEW_N(a, bool, SQL_GET_BATCH);
-	uint32_t n = 0, left = t->n - from, kept = 0;
+	struct parent_search s = {.k = t->k, .needs = needs, .found = found};
+	uint32_t n, left = t->n - *at;
 
-	for (; n < left && n < SQL_GET_BATCH && needs[n].key.len; n++)
-		kept += needs[n].kept;
-	if (kept < n)
-		TRY(find_parents(x, t->k, a, needs, n, false, found));
-	if (kept)
-		TRY(find_parents(x, t->k, a, needs, n, true, found));
+	while (s.end < left && s.end < SQL_GET_BATCH && needs[s.end].key.len)
+		s.end++;
+	s.batch = (struct sql_lock_batch){.src = x->src,
+	    .arena = a,
+	    .how = {.strength = SQL_ROW_KEY_SHARE, .stays = true},
+	    .order = t->order,
+	    .n = s.end,
+	    .lock = lock_parents};
+	TRY(sql_lock_in_order(&s.batch));
+	n = s.end;
+	*at += n;
 	if (t->k->equality) {
 		const struct val **rows = NEW_N(a, const struct val *, n + 1);
 
@@ -95,11 +136,12 @@ first_unmet(struct sql_exec *x, struct sql_tie *t, const struct sql_need **out)
 	struct err *e = NULL;
 
 	*out = NULL;
-	for (uint32_t from = 0; from < t->n && !*out && !e;
-	     from += SQL_GET_BATCH) {
+	for (uint32_t at = 0; at < t->n && !*out && !e;) {
+		bool is_first = !at;
+
 		arena_reset(a);
-		e = first_of_batch(x, t, a, from, out);
-		if (!e && from && x->src->ops->check)
+		e = first_of_batch(x, t, a, &at, out);
+		if (!e && !is_first && x->src->ops->check)
 			e = x->src->ops->check(x->src, a);
 	}
 	if (e)

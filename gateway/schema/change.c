@@ -3,6 +3,7 @@
 #include "base/mutate.h"
 #include "gateway/kv/propose.h"
 #include "gateway/lock/registration.h"
+#include "gateway/schema/blocked_change.h"
 #include "gateway/schema/change_locks.h"
 #include "gateway/schema/drop_fence.h"
 #include "gateway/schema/event_log.h"
@@ -129,7 +130,7 @@ carry_out(struct gw_change *ch, struct gw_change_locks *own, bool losing,
 		*result = DECIDE_AGAIN;
 		gw_change_unlock(own);
 		gw_pending_unreserve(ch->stmt->pending);
-		return gw_rebind_await(ch, blocker);
+		return gw_blocked_change_await(ch, &claims, blocker);
 	}
 	excluded = gw_reservation(ch->stored, ch->stmt->pending, &reserved) &&
 		   !reserved;

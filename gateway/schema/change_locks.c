@@ -171,14 +171,17 @@ gw_pending_wait_limit(const struct gw_stmt *s)
 		   : world_mono_us(s->worker->world) + s->pending->writers_us;
 }
 
-/* The change conflicts with no other transaction, so any hold is its own. */
+/* Whether the change's own transaction holds the table. */
 static bool
 is_held(const struct gw_change *ch, uint32_t table)
 {
-	return gw_view_holder(ch->stmt->worker->view, ch->stmt->worker, ch->own,
-		   table) != 0;
+	const struct gw_worker *w = ch->stmt->worker;
+
+	return gw_view_holder(w->view, w, ch->own, table) &&
+	       !gw_view_holder(ch->stmt->view, w, ch->own, table);
 }
 
+/* The change conflicts with no other transaction, so any hold is its own. */
 static bool
 is_held_against_locks(const struct gw_change *ch, uint32_t table)
 {
@@ -439,6 +442,37 @@ lock_among_users(struct gw_change *ch, const struct gw_claims *claims,
 			    s, ch->arena, w->tables[i], WORLD_FOREVER));
 	gw_gate_keep(&p->lasting_gate, &later);
 	return NULL;
+}
+
+/* These are the readers of lock_among_users. Other changes, and later steps
+ * outside a block, have ways to end a cycle without an error. Release 0.5.0 let
+ * a statement succeed if the blocker had left it nothing to do. */
+struct gw_user_wait
+gw_change_next_users(struct gw_change *ch, struct gw_claims *claims)
+{
+	struct gw_stmt *s = ch->stmt;
+	const struct gw_pending *p = s->pending;
+	struct gw_user_wait w = {.stmt = s, .arena = ch->own}, later = w;
+
+	if (!gw_pending_awaits_users(s) || !p->is_strict || ch->apart ||
+	    !gw_has_level(s, CL_FEATURE_LOCK_RULES) ||
+	    manner_of(s) != GW_DDL_EXCLUSIVE || gw_pending_wait_limit(s) ||
+	    p->begins_load || (p->n_undo && !gw_pending_in_block(s)) ||
+	    drops_any(claims, CL_DATABASE))
+		return w;
+	if (p->n_undo)
+		w.overtakes = GW_STAKE_TRANSACTION;
+	for (struct gw_claim *c = claims->items; c < claims->items + claims->n;
+	     c++) {
+		if (c->after->kind != CL_TABLE)
+			continue;
+		c->passive |= changes_only_layouts(ch, c->after);
+		if (gw_pending_has_locked(s, c->after->id))
+			w.overtakes = GW_STAKE_TRANSACTION;
+	}
+	add_harmed_readers(ch, claims, false, &w);
+	gw_exclusive_add(ch, claims, &w, &later);
+	return w;
 }
 
 /* A direct load has found a moment without writers already. */

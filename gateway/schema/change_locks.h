@@ -3,6 +3,7 @@
 #define GATEWAY_SCHEMA_CHANGE_LOCKS_H
 
 #include "gateway/schema/pending_change.h"
+#include "gateway/schema/users.h"
 
 /* The gate and the table locks of a change. They outlast a lost race, or a
  * change that has waited for users might lose every race. They end before it
@@ -20,5 +21,9 @@ struct gw_change_locks {
 struct err *gw_change_lock(struct gw_change *ch, struct gw_claims *claims,
     bool staged, struct gw_change_locks *own);
 void gw_change_unlock(struct gw_change_locks *own);
+/* For a change that another transaction's hold still blocks. Returns users that
+ * gw_change_lock will wait for in any case; perhaps none. Does not yield. */
+struct gw_user_wait gw_change_next_users(
+    struct gw_change *ch, struct gw_claims *claims);
 
 #endif

@@ -1,6 +1,7 @@
 #include "gateway/schema/change_locks.h"
 
 #include "base/mutate.h"
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
 #include "expr/record/stored.h"
@@ -71,6 +72,33 @@ changes_only_layouts(const struct gw_change *ch, const struct cl_object *o)
 	return gw_same_object(ch->own, &was, &is);
 }
 
+/* The parent of a dropped inheritance child is only stored again. A write that
+ * reaches the child meets the child's own hold. */
+static bool
+only_loses_child(const struct gw_change *ch, const struct gw_claim *c)
+{
+	const struct cl_object *was = cl_find(ch->base, CL_TABLE, c->after->id);
+	const struct cl_table *child;
+
+	if (!was || c->after->deleted || c->linked ||
+	    was->u.table.partitioning.strategy ||
+	    !gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES))
+		return false;
+	for (size_t at = 0;
+	     (child = cl_child_each(ch->base, &was->u.table, &at));)
+		if (!cl_table_by_oid(
+			cl_ddl_outcome(ch->ddl), cl_table_oid(child)))
+			return gw_same_object(ch->own, was, c->after);
+	return false;
+}
+
+/* Whether the table's writers can go on, whichever statement changes it so. */
+static bool
+spares_writers(const struct gw_change *ch, const struct gw_claim *c)
+{
+	return changes_only_layouts(ch, c->after) || only_loses_child(ch, c);
+}
+
 /* The nodes learn of a passive change only when it is published. So it must not
  * alter how or where rows are written. */
 static void
@@ -88,7 +116,7 @@ mark_passive(const struct gw_change *ch, struct gw_claims *claims)
 		claims->items[i].passive =
 		    o->kind == CL_TABLE && old && !o->deleted &&
 		    (manner == GW_DDL_PASSIVE || manner == GW_DDL_UNLOCKED ||
-			changes_only_layouts(ch, o)) &&
+			spares_writers(ch, &claims->items[i])) &&
 		    !claims->items[i].keeps_keys &&
 		    !claims->items[i].awaits_parent &&
 		    o->u.table.version == old->version &&
@@ -466,7 +494,7 @@ gw_change_next_users(struct gw_change *ch, struct gw_claims *claims)
 	     c++) {
 		if (c->after->kind != CL_TABLE)
 			continue;
-		c->passive |= changes_only_layouts(ch, c->after);
+		c->passive |= spares_writers(ch, c);
 		if (gw_pending_has_locked(s, c->after->id))
 			w.overtakes = GW_STAKE_TRANSACTION;
 	}

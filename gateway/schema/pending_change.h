@@ -11,6 +11,7 @@ struct gw_claim {
 	bool changed; /* false: a table whose index or foreign key changes */
 	bool passive; /* a table whose writers the change does not concern */
 	bool minor, local; /* minor.h */
+	bool linked; /* a table that the change of another object claims too */
 	bool lockable;     /* as in struct cl_hold */
 	/* A foreign key begins to reference it, and nothing else changes it. */
 	bool referenced;

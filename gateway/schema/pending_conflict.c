@@ -39,10 +39,13 @@ claim_table(
 
 	if (!o || cl_id_is_temp(id))
 		return NULL;
-	if (at)
-		return &all->items[at - 1];
-	map_put(seen, MAP_KEY(&id), (void *)((uintptr_t)all->n + 1));
-	return claim(ch->own, all, o);
+	if (!at) {
+		(void)claim(ch->own, all, o);
+		at = all->n;
+		map_put(seen, MAP_KEY(&id), (void *)at);
+	}
+	all->items[at - 1].linked = true;
+	return &all->items[at - 1];
 }
 
 /* The writers of all partitions of a parent search for its children. `replaced`

@@ -22,6 +22,9 @@
 #include "sql/constraint/vanished.h"
 #include "sql/value.h"
 
+/* A search for any child passes so many busy ones before it waits. */
+#define BUSY_CHILDREN_MAX 16u
+
 /* ---- opening ---- */
 
 static bool
@@ -453,31 +456,70 @@ sql_children_close(struct sql_children *c)
 		c->src->ops->scan_close(c->scan);
 }
 
+/* Sets *found if the child still has the version that was read. */
+static struct err *
+lock_child(const struct sql_foreign *k, struct sql_source *src, struct arena *a,
+    const struct sql_row *child, bool *busy, bool *found)
+{
+	const struct sql_get_req lock = {.table = k->child,
+	    .fresh = true,
+	    .anywhere = true,
+	    .lock.strength = SQL_ROW_KEY_SHARE,
+	    .lock.relies = true,
+	    .lock.busy = busy};
+	struct sql_row now;
+	struct err *e =
+	    src->ops->get(src, a, &lock, &child->key, 1, &now, found);
+
+	*found = !e && *found && now.stamp == child->stamp;
+	return busy && *busy ? NULL : e;
+}
+
+/* A child that no other transaction is changing decides the search, so it is
+ * not worth waiting for another. Sets *awaited to the first one that is busy,
+ * and *any if there is a child at all. */
+static struct err *
+try_children(struct sql_children *c, struct arena *a, struct sql_row *awaited,
+    bool *any, bool *found)
+{
+	bool busy = true;
+
+	for (unsigned i = 0; busy && i < BUSY_CHILDREN_MAX; i++) {
+		struct sql_row row;
+		bool more;
+
+		TRY(sql_children_next(c, a, &row, &more));
+		if (!more)
+			break;
+		*any = true;
+		busy = false;
+		TRY(lock_child(c->k, c->src, a, &row, &busy, found));
+		if (busy && !i)
+			*awaited = (struct sql_row){
+			    .key = arena_str(a, row.key), .stamp = row.stamp};
+	}
+	return NULL;
+}
+
 struct err *
 sql_children_any(const struct sql_foreign *k, struct sql_source *src,
     struct arena *a, const struct sql_children_req *req, bool *found)
 {
-	struct sql_get_req lock = {.table = k->child,
-	    .fresh = true,
-	    .anywhere = true,
-	    .lock.strength = SQL_ROW_KEY_SHARE,
-	    .lock.relies = true};
-	struct sql_row row, now;
-	bool more = true;
+	bool any = true;
 
-	for (*found = false; more && !*found;) {
+	for (*found = false; any && !*found;) {
 		struct sql_children *c = NULL;
+		struct sql_row awaited = {.key = STR_NONE};
 		struct err *e = sql_children_open(k, src, a, req, &c);
 
+		any = false;
 		if (!e)
-			e = sql_children_next(c, a, &row, &more);
+			e = try_children(c, a, &awaited, &any, found);
 		sql_children_close(c);
-		if (!e && more)
-			e = src->ops->get(
-			    src, a, &lock, &row.key, 1, &now, found);
-		*found = *found && now.stamp == row.stamp;
 		TRY(e);
-		if (more && !*found && src->ops->check)
+		if (awaited.key.len && !*found)
+			TRY(lock_child(k, src, a, &awaited, NULL, found));
+		if (any && !*found && src->ops->check)
 			TRY(src->ops->check(src, a));
 	}
 	return NULL;

@@ -231,6 +231,21 @@ announce_leaves(struct sql_exec *x, const struct sql_leaves *all)
 	return NULL;
 }
 
+/* Whether q is the statement's query of one table, or a form of it that needs
+ * the same rows, such as the scan for an order. An aggregate may have a scan of
+ * its own, with further conditions. */
+static bool
+reads_all_input(const struct sql_exec *x, const struct sql_query *q)
+{
+	const struct sql_query *top = x->plan->query;
+
+	if (x->parent || !top || top->n_rels != 1)
+		return false;
+	return q == top ||
+	       (!top->grouped && q->n_rels == 1 && q->rels[0] == top->rels[0] &&
+		   q->where == top->where);
+}
+
 struct err *
 sql_append_plan(struct sql_exec *x, const struct sql_query *q,
     const struct sql_rel *r, struct sql_conjs *conjs, struct val *flat,
@@ -259,7 +274,7 @@ sql_append_plan(struct sql_exec *x, const struct sql_query *q,
 	p->wants_order = wants_order(x, q);
 	sql_leaves_find(
 	    x, r, mine.items, mine.n, p->wants_order ? q : NULL, &p->leaves);
-	if (q == x->plan->query && q->n_rels == 1 && !x->parent)
+	if (reads_all_input(x, q))
 		x->leaves = &p->leaves;
 	own->demand->among_many = p->leaves.n >= PARTITIONS_MANY;
 	p->branches = NEW_N(x->arena, struct sql_branch *, p->leaves.n + 1);

@@ -97,8 +97,9 @@ def an_insert_with_a_simple_trigger_is_one_entry():
 
 
 @claim
-def an_order_in_a_function_is_four_requests_and_one_entry():
-    """They fetch, lock, validate and commit, however many lines it has."""
+def an_order_in_a_function_is_three_requests_and_one_entry():
+    """They fetch, lock and commit, however many lines it has. Only the first
+    calls also validate their reads."""
     lines = "".join(f"""
         select price into strict p from article where id = {i};
         update shelf set qty = qty - 1 where id = {i};
@@ -118,7 +119,7 @@ def an_order_in_a_function_is_four_requests_and_one_entry():
             update till set next = next + 1 where id = 1 returning next into o;
             {lines}
         end $$""")
-    costs(4, 1, "select take_order()")
+    costs(3, 1, "select take_order()")
 
 
 @claim

@@ -476,15 +476,17 @@ lock_child(const struct sql_foreign *k, struct sql_source *src, struct arena *a,
 }
 
 /* A child that no other transaction is changing decides the search, so it is
- * not worth waiting for another. Sets *awaited to the first one that is busy,
- * and *any if there is a child at all. */
+ * not worth waiting for another. Above READ COMMITTED it is, because that wait
+ * may end in 40001. Sets *awaited to the first child if it is busy, and *any if
+ * there is one at all. */
 static struct err *
 try_children(struct sql_children *c, struct arena *a, struct sql_row *awaited,
     bool *any, bool *found)
 {
+	unsigned most = c->src->repeatable ? 1 : BUSY_CHILDREN_MAX;
 	bool busy = true;
 
-	for (unsigned i = 0; busy && i < BUSY_CHILDREN_MAX; i++) {
+	for (unsigned i = 0; busy && i < most; i++) {
 		struct sql_row row;
 		bool more;
 

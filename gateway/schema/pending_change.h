@@ -12,7 +12,7 @@ struct gw_claim {
 	bool passive; /* a table whose writers the change does not concern */
 	bool minor, local; /* minor.h */
 	bool linked; /* a table that the change of another object claims too */
-	bool lockable;     /* as in struct cl_hold */
+	bool lockable; /* as in struct cl_hold */
 	/* A foreign key begins to reference it, and nothing else changes it. */
 	bool referenced;
 	bool copied; /* a rewrite copies the table's definition and indexes */

@@ -36,7 +36,7 @@ struct sql_tie {
 	uint64_t events_end; /* of the AFTER events that its actions queued */
 	struct sql_need *needs;
 	uint32_t n, cap;
-	struct map *needed; /* positions in `needs`, from 1 */
+	struct map *needed;        /* positions in `needs`, from 1 */
 	enum sql_lock_order order; /* of the needs, as of their rows */
 	/* The first row that the statement made refer to a key, by that key;
 	 * see note_reference. NULL: none. */

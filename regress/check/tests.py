@@ -17,7 +17,7 @@ TOP = HERE.parent.parent
 QUICK_TIERS = ["lint", "unit", "model", "sim", "sql", "clients", "cluster", "upgrade",
                "promises", "sanitize"]
 FULL_TIERS = QUICK_TIERS + ["operations"]
-SINGLE_TIERS = ["large", "dist", "debian"]
+SINGLE_TIERS = ["large", "dist", "debian", "machines"]
 TIERS = {"quick": QUICK_TIERS, "full": FULL_TIERS,
          "long": FULL_TIERS + ["fuzz"] + SINGLE_TIERS}
 # Most tests of these have no real timers, so they can run at a low priority.

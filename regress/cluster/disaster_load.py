@@ -62,6 +62,7 @@ UNKNOWN = {None, "08006", "08007", "40003", "57P01"}
 
 class Client(threading.Thread):
     """Runs transactions through one gateway. Times are wall-clock times."""
+    think_time = 0.2  # the longest pause between transactions
 
     def __init__(self, cluster, number, gateway):
         super().__init__(daemon=True)
@@ -120,7 +121,7 @@ class Client(threading.Thread):
                 self.errors.setdefault(e.pgcode, []).append(str(e))
                 if e.pgcode not in UNKNOWN:
                     self.unknown.pop(seq, None)
-            time.sleep(self.random.uniform(0, 0.2))
+            time.sleep(self.random.uniform(0, self.think_time))
 
 
 def verify(query, clients, moment):

@@ -17,8 +17,8 @@ import psycopg2.errors
 
 from lib import HERE, LONG, TOP, Cluster, Workload, Writer, main
 from claims import Failed, check, claim, equal, wait_for
+from power_lib import PAGE, take_back
 
-PAGE = 4096
 # struct note of unflushed.c, and what its len is after a flush.
 NOTE = struct.Struct("=Qqqq")
 FLUSHED = -1
@@ -77,21 +77,6 @@ class Disk:
                     take_back(f, writes[entry.inode()], chance)
         os.truncate(self.notes, 0)
         return sum(len(mine) for mine in writes.values())
-
-
-def take_back(f, writes, chance):
-    """The last write first, until a page is as it reached the disk."""
-    there = set()
-    for at, _, old in reversed(writes):
-        while old:
-            page, part = at // PAGE, old[:PAGE - at % PAGE]
-            if random.random() < chance:
-                there.add(page)
-            if page not in there:
-                f.seek(at)
-                f.write(part)
-            at, old = at + len(part), old[len(part):]
-    f.truncate(writes[0][1])
 
 
 def lose_power(c, chances=(0, 0.2, 0.5)):

@@ -37,7 +37,7 @@ def own_cgroup():
 class Machine(Host):
     running = []
 
-    def __init__(self, name, address):
+    def __init__(self, name, address, root="/"):
         super().__init__(name, address)
         self.dir = tempfile.mkdtemp(prefix="skaidb-machine.")
         self.cgroup = tempfile.mkdtemp(prefix="skaidb-machine.", dir=own_cgroup())
@@ -60,6 +60,7 @@ class Machine(Host):
                 os.path.join(HERE, "boot"),
                 self.dir,
                 name,
+                root,
             ],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,

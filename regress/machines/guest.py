@@ -6,7 +6,9 @@ import signal
 import socket
 import subprocess
 import tempfile
+import time
 
+import slow_time
 from hosts import sh
 from claims import Failed, check, wait_for
 from volatile_disk import VolatileDisk
@@ -14,8 +16,8 @@ from volatile_disk import VolatileDisk
 DATA = "/var/lib/skaidb"
 DATA_BYTES = 1 << 30
 # These options skip work that is slow under emulation, and that no disk depends on.
-KERNEL_OPTIONS = ("console=ttyS0 quiet panic=-1 nokaslr mitigations=off no_timer_check "
-                  "cryptomgr.notests tsc=reliable init_on_alloc=0 audit=0 "
+KERNEL_OPTIONS = ("console=ttyS0 quiet nokaslr mitigations=off no_timer_check "
+                  "cryptomgr.notests init_on_alloc=0 audit=0 "
                   "lsm=capability ipv6.disable=1 systemd.show_status=0")
 
 
@@ -35,17 +37,19 @@ class Guest:
         self.data_disk = self.disks[1]
         sh("ip", "tuntap", "add", "to-" + name, "mode", "tap")
         sh("ip", "link", "set", "to-" + name, "master", "bridge", "up")
+        open(self.dir + "/console", "w").close()
         Guest.running.append(self)
         self.power_on()
 
     def power_on(self):
         """Does not wait for the boot."""
         argv = [
-            "qemu-system-x86_64", "-accel", "tcg", "-cpu", "Nehalem", "-m", "1024",
+            "qemu-system-x86_64", "-accel", "tcg", "-cpu", "qemu64", "-m", "1024",
             "-nodefaults", "-no-user-config", "-display", "none",
             "-kernel", self.image + "/vmlinuz", "-initrd", self.image + "/initrd",
             "-append", f"{KERNEL_OPTIONS} name={self.name} address={self.address} "
-                       f"file_system={self.file_system}",
+                       f"file_system={self.file_system} {slow_time.kernel_options()}",
+            "-rtc", time.strftime("base=%FT%T", time.gmtime(slow_time.now())),
             "-chardev", f"file,id=console,path={self.dir}/console,append=on",
             "-serial", "chardev:console",
             "-qmp", f"unix:{self.dir}/monitor,server=on,wait=off",
@@ -65,6 +69,7 @@ class Guest:
 
     def check_runs(self):
         check(self.qemu.poll() is None, "QEMU has ended for", self.name)
+        check(not any("Kernel panic" in x for x in self.log()), self.name, "panics")
 
     def cut_power(self):
         self.qemu.kill()

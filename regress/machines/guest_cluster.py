@@ -5,8 +5,10 @@ import functools
 import os
 import shutil
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import machines
+import slow_time
 from deployment import ADDRESSES, Deployment
 from guest import DATA, Guest
 from claims import CannotRun, check, equal, wait_for
@@ -45,6 +47,14 @@ def send(m, source, path):
         shutil.copy(source, m.path(path))
 
 
+def slow_down(m):
+    """Gives its services the time of the guests, and their one processor."""
+    path = "/usr/local/lib/slow_time.so"
+    send(m, slow_time.library().name, path)
+    m.shell(f"chmod 644 {path}\n"
+            f"systemctl set-environment LD_PRELOAD={path} SKAIDB_THREADS=1")
+
+
 class GuestCluster(Deployment):
     def __init__(self, file_system, guests=NODES, commit="HEAD"):
         self.file_system, self.guest_names, self.commit = file_system, guests, commit
@@ -56,29 +66,50 @@ class GuestCluster(Deployment):
             return Guest(name, address, image(), self.file_system)
         m = machines.Machine(name, address, image() + "/root")
         m.shell("systemctl start ssh")
+        if name.startswith(("node", "gateway")):
+            slow_down(m)
         return m
+
+    def on_all(self, work):
+        with ThreadPoolExecutor(len(self.machines)) as pool:
+            list(pool.map(work, self.machines))
 
     def run(self, m, script):
         m.shell(script, 900)
+
+    def prepare(self, name):
+        m = self.machines[name]
+        names = "".join("10.0.0.%d %s\n" % (n, host) for host, n in ADDRESSES.items())
+        m.shell("echo '127.0.0.1 localhost\n%s' >/etc/hosts" % names)
+        send(m, package(self.commit), "/root/skaidb_test.deb")
 
     def start(self):
         super().start()
         self.guests = [self.machines[name] for name in self.guest_names]
         for guest in self.guests:
             guest.wait_booted()
-        names = "".join("10.0.0.%d %s\n" % (n, name) for name, n in ADDRESSES.items())
-        for m in self.machines.values():
-            m.shell("echo '127.0.0.1 localhost\n%s' >/etc/hosts" % names)
-            send(m, package(self.commit), "/root/skaidb_test.deb")
+        self.on_all(self.prepare)
         for number, step in enumerate(self.steps[:9], 1):
+            if number == 8:
+                self.wait_ready()
             for block in step:
-                self.follow(block)
+                self.on_all(functools.partial(self.follow, block))
             if number == 1 and self.commit == PREVIOUS:
                 for guest in self.guests:  # That package ignores a mounted data disk.
                     guest.shell("chown skaidb: " + DATA)
-        self.wait_members(*NODES)
-        self.wait_scraped(*NODES)
-        self.numbers = self.node_numbers()
+        self.wait_scraped(*NODES, seconds=600)
+        # Its password checks are costly under emulation.
+        self.machines["monitor"].shell("systemctl stop prometheus")
+        self.numbers = wait_for(self.node_numbers, 600, "the nodes are listed", 1)
+        self.wait_whole()
+
+    def wait_ready(self):
+        """A script reaches step 8 sooner than emulated nodes can form their cluster."""
+        workstation = self.machines["workstation"]
+        wait_for(lambda: workstation.can("""
+            export PGPASSWORD=$(cat secrets/bootstrap.password)
+            psql -h 10.0.0.21 -p 5433 -U postgres -Atc 'show cluster' |
+                grep -c '|up|' | grep -x 3"""), 600, "three nodes are up", 1)
 
     def connect(self, gateway=0, **more):
         """A client notices if the balancer has lost its connection."""
@@ -93,8 +124,7 @@ class GuestCluster(Deployment):
             return None
 
     def node_numbers(self):
-        return sorted(self.query("select alias, id from skaidb.cluster",
-                                 user="postgres"))
+        return self.ask("select alias, id from skaidb.cluster order by 1")
 
     def is_whole(self):
         for guest in self.guests:
@@ -106,7 +136,7 @@ class GuestCluster(Deployment):
         """Waits until every shard could lose any node. No node may have come back by
         discarding its files, which would give it a new number."""
         wait_for(self.is_whole, 600, "all replicas are back", 1)
-        equal(self.node_numbers(), self.numbers, "the nodes")
+        equal(wait_for(self.node_numbers, 600, "the nodes are listed", 1), self.numbers)
 
     def check_logs(self):
         for guest in self.guests:

@@ -7,13 +7,13 @@ import time
 
 from lib import RAISE_LEVEL, TOP, Workload, main
 import machines
+import slow_time
 from bank import Bank
 from claims import check, claim, equal, wait_for
 from guest import DATA, Guest
 from guest_cluster import (NODES, PREVIOUS, GuestCluster, image, output, package,
                            send)
 from hosts import own_network
-from time_server import serve_time
 
 HOST = "10.0.0.100"
 CUTS = int(os.environ.get("SKAIDB_CUTS", 26))
@@ -132,9 +132,9 @@ def watching_reads(c):
 
 def clock_error(guest):
     """The least by which its clock differs from this machine's, in seconds."""
-    before = time.time()
+    before = slow_time.now()
     read = float(guest.shell("date +%s.%N"))
-    return max(before - read, read - time.time(), 0)
+    return max(before - read, read - slow_time.now(), 0)
 
 
 @claim
@@ -144,7 +144,8 @@ def a_power_cut_loses_exactly_the_writes_that_were_not_flushed():
     write = "echo {0} | dd of=/dev/vdb bs=4k seek={1} conv=sync{2}\n".format
     try:
         guest.wait_booted()
-        guest.shell(f"umount {DATA}\n" + write("flushed", 9001, ",fsync") +
+        guest.shell(f"umount {DATA}; sysctl vm.dirty_writeback_centisecs=0")
+        guest.shell(write("flushed", 9001, ",fsync") +
                     write("in the disk cache", 9002, " oflag=direct") +
                     "exec 3</dev/vdb; sleep infinity >/dev/null 2>&1 &\n" +
                     write("in the page cache", 9003, ""))
@@ -291,5 +292,5 @@ def the_previous_package_is_upgraded_node_by_node():
 image()
 own_network()
 machines.make_bridge(HOST)
-serve_time(HOST)
+slow_time.serve_time(HOST)
 main()

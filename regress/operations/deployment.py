@@ -94,7 +94,7 @@ class Deployment(Cluster):
         except Failed:
             return {"result": [], "alerts": []}
 
-    def wait_scraped(self, *names):
+    def wait_scraped(self, *names, seconds=120):
         want = {
             self.machines[name].address for name in names + ("gateway1", "gateway2")
         }
@@ -104,7 +104,7 @@ class Deployment(Cluster):
                 r["metric"]["instance"].split(":")[0]
                 for r in self.prometheus("query?query=up==1")["result"]
             },
-            120,
+            seconds,
             "Prometheus scrapes %s" % sorted(want),
         )
 

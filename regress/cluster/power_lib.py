@@ -4,17 +4,17 @@ import random
 PAGE = 4096
 
 
-def take_back(f, writes, chance, unit=PAGE):
-    """Undoes writes, the last one first, until each unit of the file is as it reached
-    the disk. Each version of a unit had reached it with this chance. A write is its
+def take_back(f, writes, chance):
+    """Undoes writes, the last one first, until each page of the file is as it reached
+    the disk. Each version of a page had reached it with this chance. A write is its
     position, the file's size before it, and the bytes that it replaced."""
     there = set()
     for at, _, old in reversed(writes):
         while old:
-            number, part = at // unit, old[:unit - at % unit]
+            page, part = at // PAGE, old[:PAGE - at % PAGE]
             if random.random() < chance:
-                there.add(number)
-            if number not in there:
+                there.add(page)
+            if page not in there:
                 f.seek(at)
                 f.write(part)
             at, old = at + len(part), old[len(part):]

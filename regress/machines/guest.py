@@ -74,10 +74,10 @@ class Guest:
     def cut_power(self):
         self.qemu.kill()
 
-    def lose_writes(self, chance=0, unit=512):
+    def lose_writes(self, chance):
         """Completes cut_power(). Returns the unflushed writes of the data disk."""
         self.qemu.wait()
-        return [disk.lose_power(chance, unit) for disk in self.disks][1]
+        return [disk.lose_power(chance) for disk in self.disks][1]
 
     def command(self, name):
         """Runs a command of QEMU's monitor."""

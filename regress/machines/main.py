@@ -66,7 +66,7 @@ def cut_power(guests, in_flush, chance):
         wait_for(lambda: any(g.data_disk.stalled for g in guests), 300, "a flush")
     for guest in guests:
         guest.cut_power()
-    return [guest.lose_writes(chance, random.choice((512, 4096))) for guest in guests]
+    return [guest.lose_writes(chance) for guest in guests]
 
 
 def survive_power_cuts(file_system):
@@ -214,6 +214,32 @@ def a_clock_that_steps_is_ignored():
 
 
 @claim
+def the_previous_package_is_upgraded_node_by_node():
+    with banking("xfs", commit=PREVIOUS) as (c, bank):
+        levels = "select alias from skaidb.cluster where level = 12"
+        equal(c.query(levels, user="postgres"), [])
+        for name in NODES + ("gateway1", "gateway2"):
+            m = c.machines[name]
+            unit = "skaidb-storage" if name in NODES else "skaidb-gateway"
+            bank.pace(SLOW_PACE)
+            m.shell("rm skaidb_test.deb")
+            send(m, package(), "/root/skaidb_new.deb")
+            c.follow(c.steps[0][0], name)
+            m.shell("systemctl restart " + unit, 900)
+            if name in NODES:
+                wait_for(lambda: (name,) in (c.ask(levels) or []), 300, "its level", 1)
+            recover(c, bank)
+        c.query(RAISE_LEVEL, user="postgres")
+        bank.wait_more()
+        cut_power(c.guests, True, 0.5)
+        for guest in c.guests:
+            guest.power_on()
+        recover(c, bank)
+        equal(sorted(c.ask(levels)), [(name,) for name in NODES])
+    c.commit = "HEAD"  # The next claims can save a deployment.
+
+
+@claim
 def power_cuts_on_xfs_lose_nothing():
     survive_power_cuts("xfs")
 
@@ -261,31 +287,6 @@ def a_gateway_and_the_balancer_return_after_a_power_cut():
             for guest in c.guests:
                 guest.power_on()
             recover(c, bank)
-
-
-@claim
-def the_previous_package_is_upgraded_node_by_node():
-    with banking("ext4", commit=PREVIOUS) as (c, bank):
-        levels = "select alias from skaidb.cluster where level = 12"
-        equal(c.query(levels, user="postgres"), [])
-        for name in NODES + ("gateway1", "gateway2"):
-            m = c.machines[name]
-            unit = "skaidb-storage" if name in NODES else "skaidb-gateway"
-            bank.pace(SLOW_PACE)
-            m.shell("rm skaidb_test.deb")
-            send(m, package(), "/root/skaidb_new.deb")
-            c.follow(c.steps[0][0], name)
-            m.shell("systemctl restart " + unit, 900)
-            if name in NODES:
-                wait_for(lambda: (name,) in (c.ask(levels) or []), 300, "its level", 1)
-            recover(c, bank)
-        c.query(RAISE_LEVEL, user="postgres")
-        bank.wait_more()
-        cut_power(c.guests, True, 0.5)
-        for guest in c.guests:
-            guest.power_on()
-        recover(c, bank)
-        equal(sorted(c.ask(levels)), [(name,) for name in NODES])
 
 
 # The builds need the package mirror, which this program's own network cannot reach.

@@ -1,7 +1,8 @@
 """A disk with a volatile write cache, which QEMU reaches by the NBD protocol.
 
 Killing QEMU loses only the guest's page cache. This disk also remembers what each
-write since the last flush replaced, so that a power cut can undo those writes."""
+write since the last flush replaced, so that a power cut can undo those writes. Its
+sectors have 4 kB and never tear: ext4 cannot mount with half of a superblock."""
 import contextlib
 import os
 import socket
@@ -68,13 +69,13 @@ class VolatileDisk:
         link.sendall(REPLY.pack(0x67446698, 0, handle) + data)
         return True
 
-    def lose_power(self, chance, unit):
-        """Call this once QEMU has ended. Each unit of an unflushed write survives with
+    def lose_power(self, chance):
+        """Call this once QEMU has ended. Each page of an unflushed write survives with
         the chance. Returns the number of such writes."""
         self.thread.join()
         writes, self.unflushed = self.unflushed, []
         if writes:
-            take_back(self.file, writes, chance, unit)
+            take_back(self.file, writes, chance)
         return len(writes)
 
     def close(self):

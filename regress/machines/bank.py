@@ -1,7 +1,11 @@
 """The clients of disaster_load.py, with the waits and checks of this tier."""
 import disaster_load
 from disaster_load import REFUSED, UNKNOWN, Client
-from claims import check, equal, wait_for
+from claims import Failed, check, equal, wait_for
+
+
+class Lost(Failed):
+    """The ledger lacks an acknowledged transaction."""
 
 
 class Bank:
@@ -60,10 +64,10 @@ class Bank:
     def acknowledged(self):
         return {(c.number, seq) for c in self.all for seq in list(c.acked)}
 
-    def lost(self):
-        """The acknowledged transactions that the ledger lacks."""
+    def check_nothing_lost(self):
         before = self.acknowledged()
         rows = wait_for(lambda: (found := self.cluster.ask(
             "select client, seq from ledger")) is not None and [found],
             600, "the ledger can be read", 1)[0]
-        return sorted(before - set(rows))
+        if lost := sorted(before - set(rows)):
+            raise Lost(f"{len(lost)} acknowledged commits are lost, such as {lost[0]}")

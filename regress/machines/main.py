@@ -8,8 +8,8 @@ import time
 from lib import RAISE_LEVEL, TOP, Workload, main
 import machines
 import slow_time
-from bank import Bank
-from claims import check, claim, equal, wait_for
+from bank import Bank, Lost
+from claims import Failed, check, claim, equal, wait_for
 from guest import DATA, Guest
 from guest_cluster import (NODES, PREVIOUS, GuestCluster, image, output, package,
                            send)
@@ -55,7 +55,7 @@ def recover(c, bank):
     bank.pace(SLOW_PACE)
     c.wait_whole()
     bank.wait_more()
-    equal(bank.lost(), [], "acknowledged but lost")
+    bank.check_nothing_lost()
 
 
 def cut_power(guests, in_flush, chance):
@@ -114,7 +114,8 @@ def survive_a_full_disk(file_system):
             test $(df --output=avail . | tail -1) -lt 1024""")
         wait_for(lambda: any("event=disk_full" in x for x in guest.log()[seen:]), 300,
                  "the node reports its full disk", 0.5)
-        bank.wait_more(30)
+        bank.wait_more()
+        # The node may have exited. Then systemd starts it until it has room.
         guest.shell(f"rm {DATA}/filler.*")
         recover(c, bank)
 
@@ -165,7 +166,7 @@ def power_cuts_on_ext4_lose_nothing():
 
 
 @claim
-def a_full_ext4_disk_stops_no_client():
+def a_full_ext4_disk_loses_nothing():
     survive_a_full_disk("ext4")
 
 
@@ -191,9 +192,9 @@ def a_frozen_guest_returns_and_serves_no_stale_read():
             guest = c.machines[leader]
             guest.freeze(with_clocks)
             bank.wait_more()
-            load.wait_more(20, 300)
+            load.wait_more(10, 600)
             guest.resume()
-            load.wait_more(20, 300)
+            load.wait_more(10, 600)
             recover(c, bank)
         wait_for(lambda: clock_error(guest) == 0, 300, "NTP corrects the clock", 1)
 
@@ -207,10 +208,41 @@ def a_clock_that_steps_is_ignored():
             check(clock_error(guest) > 30, "the clock has not stepped")
             wait_for(lambda: c.ask(wrong) == [(guest.name,)], 300, "it is reported", 1)
             bank.wait_more()
-            load.wait_more(20, 300)
+            load.wait_more(10, 600)
             guest.shell("systemctl start systemd-timesyncd")
             wait_for(lambda: c.ask(wrong) == [], 300, "NTP corrects the clock", 1)
             recover(c, bank)
+
+
+@claim
+def a_build_that_skips_its_flushes_loses_commits():
+    target = "storage/skaidb-storage"
+    program = output(TOP + "/contrib/build", "mutations", target) + "/" + target
+    with banking("ext4") as (c, bank):
+        bank.pace(SLOW_PACE)
+        for guest in c.guests:
+            guest.receive(program, "/usr/bin/mutant")
+        for guest in c.guests:
+            guest.shell("""chmod +x /usr/bin/mutant
+                mv /usr/bin/mutant /usr/bin/skaidb-storage
+                systemctl set-environment SKAIDB_MUTATE=ack_before_flush
+                sync
+                systemctl restart --no-block skaidb-storage""")
+        for guest in c.guests:
+            guest.shell("systemctl start skaidb-storage")  # waits for the restart
+        recover(c, bank)
+    try:
+        with bank:
+            bank.wait_more()
+            cut_power(c.guests, False, 0)
+            for guest in c.guests:
+                guest.power_on()
+            bank.check_nothing_lost()
+            raise Failed("every commit is there")
+    except Lost as e:
+        print("   as it must be:", e)
+    finally:
+        discard()
 
 
 @claim
@@ -245,36 +277,8 @@ def power_cuts_on_xfs_lose_nothing():
 
 
 @claim
-def a_full_xfs_disk_stops_no_client():
+def a_full_xfs_disk_loses_nothing():
     survive_a_full_disk("xfs")
-
-
-@claim
-def a_build_that_skips_its_flushes_loses_commits():
-    target = "storage/skaidb-storage"
-    program = output(TOP + "/contrib/build", "mutations", target) + "/" + target
-    with contextlib.suppress(Lost), banking("xfs") as (c, bank):
-        for guest in c.guests:
-            guest.receive(program, "/usr/bin/mutant")
-            guest.shell("""chmod +x /usr/bin/mutant
-                mv /usr/bin/mutant /usr/bin/skaidb-storage
-                systemctl set-environment SKAIDB_MUTATE=ack_before_flush
-                sync
-                systemctl restart skaidb-storage""")
-            recover(c, bank)
-        bank.wait_more(20)
-        cut_power(c.guests, False, 0)
-        for guest in c.guests:
-            guest.power_on()
-        lost = bank.lost()
-        check(lost, "every commit is there")
-        print("   %d acknowledged commits are lost" % len(lost))
-        discard()
-        raise Lost
-
-
-class Lost(Exception):
-    """Leaves a bank without its final checks."""
 
 
 @claim

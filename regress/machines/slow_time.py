@@ -53,10 +53,8 @@ def counter_khz():
 
 
 def kernel_options():
-    """Without pmtmr=0 and nohpet, the kernel would find the true rate. It gets a
-    periodic tick, because a one-shot timer would ring early, again and again."""
-    return ("tsc_early_khz=%d tsc=reliable pmtmr=0 nohpet nohz=off highres=off"
-            % (counter_khz() * SLOWDOWN))
+    """Without pmtmr=0 and nohpet, the kernel would find the true rate."""
+    return "tsc_early_khz=%d tsc=reliable pmtmr=0 nohpet" % (counter_khz() * SLOWDOWN)
 
 
 def answer(server):

@@ -4,6 +4,7 @@ import contextlib
 import os
 import random
 import time
+from types import SimpleNamespace
 
 from lib import RAISE_LEVEL, TOP, Workload, main
 import machines
@@ -123,12 +124,15 @@ def survive_a_full_disk(file_system):
 @contextlib.contextmanager
 def watching_reads(c):
     """Checks that no read is older than a value that a client has already seen."""
-    load = Workload(c, writers=2, timeout="60s", watchers=2)
+    balancer = SimpleNamespace(connect=c.connect, query=c.query, gateways=[None])
+    load = Workload(balancer, writers=2, timeout="60s", watchers=2)
     try:
+        load.wait_all_writers(300)
         yield load
     finally:
         load.stop()
     load.verify()
+    check(all(watcher.reads for watcher in load.watchers), "a watcher read nothing")
 
 
 def clock_error(guest):
@@ -191,7 +195,7 @@ def a_frozen_guest_returns_and_serves_no_stale_read():
                             "order by \"leading\" desc limit 1")[0]
             guest = c.machines[leader]
             guest.freeze(with_clocks)
-            bank.wait_more()
+            bank.wait_more(2)
             load.wait_more(10, 600)
             guest.resume()
             load.wait_more(10, 600)
@@ -207,7 +211,7 @@ def a_clock_that_steps_is_ignored():
             guest.shell(f"systemctl stop systemd-timesyncd; date -s '{step}'")
             check(clock_error(guest) > 30, "the clock has not stepped")
             wait_for(lambda: c.ask(wrong) == [(guest.name,)], 300, "it is reported", 1)
-            bank.wait_more()
+            bank.wait_more(2)
             load.wait_more(10, 600)
             guest.shell("systemctl start systemd-timesyncd")
             wait_for(lambda: c.ask(wrong) == [], 300, "NTP corrects the clock", 1)

@@ -974,7 +974,7 @@ on_request(struct fake_conn *c, const struct cl_frame *f, struct arena *a,
 		on_catalog_get(c, f, m);
 		break;
 	case CL_MSG_PROPOSE:
-		on_propose(c, f, m);
+		on_propose(c, f, fake_whole_proposal(a, m));
 		break;
 	case CL_MSG_DRAW:
 		on_draw(c, f, m);
@@ -990,7 +990,7 @@ on_request(struct fake_conn *c, const struct cl_frame *f, struct arena *a,
 		on_txn_open(c, f, m);
 		break;
 	case CL_MSG_PREPARE:
-		on_prepare(c, f, m);
+		on_prepare(c, f, fake_whole_part(a, m));
 		break;
 	case CL_MSG_TXN_COMMIT:
 		on_txn_commit(c, f, m);

@@ -141,4 +141,10 @@ fake_chosen_stamp(const struct fake_store *s, uint64_t snapshot)
 	return snapshot == CL_SNAPSHOT_NEW ? s->stamp + 2 : 0;
 }
 
+/* These return the request with its write block expanded, in `a`. */
+const struct cl_propose *fake_whole_proposal(
+    struct arena *a, const struct cl_propose *m);
+const struct cl_prepare *fake_whole_part(
+    struct arena *a, const struct cl_prepare *m);
+
 #endif

@@ -11,6 +11,12 @@
 #include <unistd.h>
 #include <x86intrin.h>
 
+/* For linters, which compile this file without the definitions. */
+#ifndef SLOWDOWN
+#define SLOWDOWN 1
+#define ORIGIN   1000000000
+#endif
+
 #define SECOND INT64_C(1000000000)
 
 uint64_t processor_ticks(void);

@@ -156,7 +156,10 @@ def a_power_cut_loses_exactly_the_writes_that_were_not_flushed():
                     write("in the page cache", 9003, ""))
         read = "dd if=/dev/vdb bs=4k skip=9001 count=3 | tr -d '\\0'"
         equal(guest.shell(read), "flushed\nin the disk cache\nin the page cache\n")
-        equal(cut_power([guest], False, 0), [1], "unflushed writes")
+        # The guest's kernel may pass the third write to the disk at any time.
+        cached = {at // 4096 for at, _, _ in guest.data_disk.unflushed}
+        equal(cached - {9003}, {9002}, "the pages in the disk's cache")
+        cut_power([guest], False, 0)
         guest.power_on()
         guest.wait_booted()
         equal(guest.shell(read), "flushed\n")

@@ -30,7 +30,7 @@ struct st_inserts {
 	cl_stamp as_of;          /* of that */
 	cl_stamp after;          /* the writes get later timestamps */
 	/* Transactions write these keys too. A key that one has locked counts
-	 * as taken, and a group that keeps refusing is soon given up. */
+	 * as taken, and the sender limits its retries to each group. */
 	bool shared;
 
 	struct arena *arena; /* of the list, and of `found` */

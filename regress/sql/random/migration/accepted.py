@@ -194,7 +194,7 @@ RULES = [
          after="partition by"),
     Rule("function under a row literal", "Not supported (user-types.md).",
          r".*'[({]", "", "0A000 a function cannot run SQL statements while"),
-    Rule("cascade to a child alone", "The parent would be unusable (inheritance.md).",
+    Rule("cascade to a child alone", "The parent would be unusable (partitioning.md).",
          "(drop|alter) .* cascade", "ok", "0A000 cannot drop .* it is inherited"),
     Rule("element of a domain's array", "The whole array is tested (user-types.md).",
          r".* set [^=]*\[1\] = ", "ok", "23502 domain"),

@@ -18,7 +18,7 @@ NEED_OWN_CLUSTER = {"membership", "placement", "replacing-a-node",
                     "zones", "recovery", "lost-shards", "tutorial", "upgrades",
                     "postgis-tutorial", "standby"}
 # These pages list facts or other pages, and teach no statement or procedure.
-WITHOUT_EXAMPLE = {"compatibility", "known-issues", "older-levels", "protecting-data"}
+WITHOUT_EXAMPLE = {"compatibility", "known-issues", "older-levels"}
 WORDS_BEFORE_EXAMPLE = 150
 cluster = None
 

@@ -244,8 +244,8 @@ def restores_on_several_nodes(p):
 @claim
 def backups_and_dumps_are_taken_and_restored():
     with Page("backup", "dump", "restore") as p:
-        for words in ("--archive", "skaidb.backups", "--until", "$ ska"):
-            p.take(words)  # The next claim runs these.
+        for words in ("-schedule", "--archive", "skaidb.backups", "--until", "$ ska"):
+            p.take(words)  # The next two claims run these.
         p.sh("mkdir -p /var/backups/skaidb /run/skaidb")
         p.serve("skaidb --listen 127.0.0.1:5433,unix:/run/skaidb/.s.PGSQL.5433")
         p.sql(ORDERS + p.take("BACKUP TO"))
@@ -259,19 +259,21 @@ def backups_and_dumps_are_taken_and_restored():
 
 @claim
 def a_schedule_takes_a_backup():
-    with Page("backup-schedule") as p:
+    with Page("backup") as p:
+        p.left.clear()  # The claims before and after this one run the others.
         p.sh("mkdir -p /var/backups/skaidb")
         p.serve(p.take("--backup-schedule"))
         p.wait_until("select state from skaidb.backups order by kind",
                      [("completed",), ("waiting",)])
-        check("30 2 * * *" in p.sql(p.take("skaidb.backups"))[0], "the view")
+        equal(p.sql("select schedule from skaidb.backups where kind = 'schedule';"),
+              ["30 2 * * *"])
         p.sh("skaidb --verify-backup /var/backups/skaidb/nightly/2*")
 
 
 @claim
 def the_archive_brings_back_a_dropped_table():
     with Page("backup", "restore") as p:
-        p.left.clear()  # The previous claim runs the others.
+        p.left.clear()  # The previous claims run the others.
         p.sh("mkdir -p /mnt/backups/skaidb; ln -s /mnt/backups/skaidb backups")
         p.serve("skaidb-storage --listen 10.0.0.1:7433 --init "
                 "--cluster-key-file cluster.key")

@@ -1,16 +1,15 @@
 """Searches for replays on PostgreSQL that explain a history; see README.md."""
 import heapq
 import itertools
-import re
 from collections import namedtuple
 
 from .findings import Finding, of_claim, of_mismatch
-from .model import PROBE, is_ddl, sees_locks
+from .model import PROBE, sees_locks
 from .reads import is_change
 from .replay import OWN_DEADLOCK, Plan, Replay, claims
+from .variations import variations
 
 SERIAL_ORDERS = 120
-QUERY = re.compile(r"\b(select|insert|update|delete|merge|copy)\b")
 # A search ends after so many replays, and follows no plan that `depth` successive
 # variations have not improved.
 Effort = namedtuple("Effort", "replays depth")
@@ -55,7 +54,7 @@ class Verdict:
                 return
             vain = vain + 1 if before == (progress(self.best()), len(self.open)) else 0
             key = (vain, *(-n for n in progress(replay)), -len(replay.confirmed))
-            for other in variations(replay) if vain < effort.depth else ():
+            for other in variations(replay, self.open) if vain < effort.depth else ():
                 if other not in seen:
                     seen.add(other)
                     heapq.heappush(heap, (key, next(order), vain, other))
@@ -66,7 +65,7 @@ class Verdict:
         if self.best().mismatch or plan.outlasts == self.open[0].event.tick:
             return True
         tick, events = self.open[0].tick, self.history.events
-        changed = [*dict(plan.starts), *plan.first]
+        changed = [*dict(plan.starts), *plan.first, *plan.weak]
         return (any(at < tick for at in changed)
                 and not any(tick < start <= events[at].ended and at <= tick
                             for at, start in plan.starts))
@@ -129,47 +128,3 @@ class Verdict:
 def progress(replay):
     answered = sum(e.session != PROBE for e in replay.answers)
     return not replay.mismatch, answered, replay.tick
-
-
-def moved(plan, starts):
-    return plan._replace(starts=frozenset({**dict(plan.starts), **starts}.items()))
-
-
-def later_snapshot(plan, block):
-    """On PostgreSQL, a schema change takes the transaction's snapshot too."""
-    query = next((e for e in block if QUERY.search(e.sql) and not is_ddl(e.sql)), None)
-    earlier = [e for e in block if query and e.tick < query.tick]
-    if any(is_ddl(e.sql) for e in earlier):
-        yield moved(plan, {e.tick: query.tick for e in earlier})
-
-
-def variations(replay):
-    """The plans that differ from that of the replay in one of the allowed ways."""
-    plan, mismatch, events = replay.plan, replay.mismatch, replay.history.events
-    for event in replay.early:
-        yield plan._replace(outlasts=event.tick)
-    for event, blockers, for_row in replay.passes.values():
-        # To pass the writer of a row must not change the statement's own answer.
-        if (for_row and mismatch and mismatch.event is event
-                and event in replay.answers):
-            continue
-        start = replay.start_of(event)
-        for blocker in sorted(blockers):
-            earlier = [e for e in events
-                       if e.session == blocker and replay.start_of(e) < start]
-            for at in reversed(range(len(earlier))):
-                if earlier[at].block is earlier[-1].block:
-                    yield moved(plan, {e.tick: start for e in earlier[at:]})
-                    if is_ddl(earlier[at].sql) and earlier[at].block[0] != earlier[at]:
-                        yield moved(plan, {earlier[at].tick: start})
-    for event in sorted(replay.rivals, key=lambda e: e.tick):
-        if event.tick not in plan.first:
-            yield plan._replace(first=(event.tick, *plan.first))
-    for event in events[:replay.tick + 1]:
-        for start in range(event.ended, replay.start_of(event), -1):
-            if events[start].session != PROBE:
-                yield moved(plan, {event.tick: start})
-    if mismatch and mismatch.event and mismatch.event.level != "read committed":
-        yield from later_snapshot(plan, mismatch.event.block)
-    if mismatch and any(" for update" in e.sql and e.session != PROBE for e in events):
-        yield plan._replace(weak=True)

@@ -73,6 +73,9 @@ class Watch:
         self.own = [e.sql for e in event.block if e.tick <= event.tick]
         self.others = [e.sql for e in history.events if e.block is not event.block
                        and event.block[0].tick <= e.block[-1].ended <= event.ended]
+        self.used = relations(e.sql for e in history.events[:event.ended]
+                              if e.block is not event.block
+                              and e.block[-1].ended >= event.block[0].tick)
         setup = "\n".join(sql for _, sql in schedule.setup)
         self.seen = {query: set() for sql in self.own
                      for query in queries(sql, setup, server.tables)}
@@ -90,7 +93,7 @@ class Watch:
         # A transaction that writes no row can come first in the serial order, unless
         # it changes a table that another one has used.
         if not any(WRITE.search(sql) or " for " in sql for sql in self.own):
-            if not relations(filter(is_change, self.own)) & relations(self.others):
+            if not relations(filter(is_change, self.own)) & self.used:
                 return False
         self.sample()
         written = relations(s for s in self.others if WRITE.search(s) or is_change(s))

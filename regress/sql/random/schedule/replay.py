@@ -21,17 +21,18 @@ from .stepper import LATE, SOON, Stepper
 CONFLICTS = ("40001", "40P01", "55P03", "72000")
 DEFERRED = "set constraints all immediate"
 OWN_DEADLOCK = "a deadlock that only PostgreSQL has"
+LOCK_ORDER = "the order in which a statement locks its rows"
 REWRITE = re.compile(r"alter table .*( type |random\(\))")
 REFERENCE = re.compile(r"update \w+ set (item|shelf) = (\d+) ")
 ORDER = re.compile(r"order by (\w+(?: desc)?)")
 
 # `starts` has pairs of an event's tick and the later tick at which it is sent instead.
-# `first` has the ticks of the events that go first when several can. With `weak`, a
-# transaction that updates rows takes FOR NO KEY UPDATE in place of FOR UPDATE. If the
-# event at the tick `outlasts` waits, the other transactions roll back; for a deadlock,
-# only the idle ones.
+# `first` has the ticks of the events that go first when several can. The transactions
+# that begin at the ticks in `weak` take FOR NO KEY UPDATE in place of FOR UPDATE. If
+# the event at the tick `outlasts` waits, the other transactions roll back; for a
+# deadlock, only the idle ones.
 Plan = namedtuple("Plan", "starts first weak outlasts",
-                  defaults=[frozenset(), (), False, None])
+                  defaults=[frozenset(), (), frozenset(), None])
 # `kind` is "waits", "fails" or "locks".
 Claim = namedtuple("Claim", "tick kind event")
 # `theirs` is PostgreSQL's answer, or a text. The final state has no event.
@@ -114,7 +115,9 @@ class Replay:
         heads = {e.session: e for e in sorted(self.queued, key=lambda e: -e.tick)}
         ready = [e for session, e in heads.items() if session not in self.current]
         ready += [self.current[s] for s, blockers in self.edges.items() if not blockers]
-        if not ready:
+        # The failure of this tick's own statement comes first.
+        if not ready or any(e.tick == e.ended == self.tick and e in self.answers
+                            for e in self.current.values()):
             return False
         event, *others = sorted(ready, key=self.rank)
         if event.tick != self.tick:
@@ -133,7 +136,7 @@ class Replay:
     def sql_of(self, event):
         # The servers choose different victims, so reads.py judges SERIALIZABLE.
         sql = event.sql.replace("level serializable", "level repeatable read")
-        if self.plan.weak and any(" set " in e.sql for e in event.block):
+        if event.block[0].tick in self.plan.weak:
             sql = sql.replace(" for update", " for no key update")
         if event.error not in CONFLICTS or event.in_block or OUTSIDE_BLOCKS.match(sql):
             return sql
@@ -159,6 +162,9 @@ class Replay:
             self.undefined = "a parent that a rewrite hides from PostgreSQL's snapshot"
         elif failure(got) == "40001" and self.has_two_parents(event):
             self.undefined = "a parent of which PostgreSQL may lock either version"
+        elif sees_locks(event.sql) and any(
+                e.step.unordered for e in self.history.waiting(event.tick)):
+            self.undefined = LOCK_ORDER
         self.stop(event, got)
 
     def has_two_parents(self, event):
@@ -220,6 +226,7 @@ class Replay:
             self.confirmed.add(Claim(event.ended, "fails", event))
             self.confirmed.update(Claim(tick, "waits", event)
                                   for tick in event.waits if tick >= self.tick)
+            self.confirm_waits_for(event)
         elif event.error in ("40001", "40P01") and event.session in self.edges:
             self.early.append(event)
         session = event.session
@@ -234,6 +241,14 @@ class Replay:
             self.undefined = "a statement that cannot be undone"
         del self.current[session]
         return True
+
+    def confirm_waits_for(self, victim):
+        """In the history the victim keeps its locks for longer, until it fails."""
+        for waiter in (self.current[session] for session, blockers in self.edges.items()
+                       if victim.session in blockers):
+            self.confirmed.update(Claim(tick, "waits", waiter)
+                                  for tick in range(self.tick, victim.ended)
+                                  if victim.session in waiter.waits.get(tick, ()))
 
     def outlast(self, event):
         """Confirms an error that PostgreSQL gives even if the blockers roll back."""
@@ -307,7 +322,7 @@ class Replay:
         blockers = [*self.edges.values(), *(e.waits[self.tick] for e in waiting)]
         if unordered and (unordered & set().union(*blockers)
                           or sees_locks(self.history.events[self.tick].sql)):
-            self.undefined = "the order in which a statement locks its rows"
+            self.undefined = LOCK_ORDER
 
     def probe(self, event):
         unfinished = [e for e in self.history.events[:self.tick]

@@ -514,6 +514,18 @@ argument_types(const struct cl_routine *f)
 	    f->signature.p + f->name.len, f->signature.len - f->name.len);
 }
 
+/* Objects of one schema or database can have the same name if they are in
+ * different sets. The other kinds name relations, types and constraints. */
+static enum cl_kind
+name_set(enum cl_kind kind)
+{
+	const struct cl_kind_info *k = &cl_kinds[kind];
+	bool has_own = (k->parent == CL_SCHEMA || k->parent == CL_DATABASE) &&
+		       !k->is_relation && kind != CL_TYPE;
+
+	return has_own ? kind : CL_TABLE;
+}
+
 /* A held name ends before a routine's argument types, which never change. */
 static bool
 shares_names(struct rival *r, const struct cl_object *o)
@@ -522,7 +534,7 @@ shares_names(struct rival *r, const struct cl_object *o)
 	const struct cl_object *other;
 
 	if (h->kind != CL_ROUTINE || o->kind != CL_ROUTINE)
-		return h->kind != CL_ROUTINE && o->kind != CL_ROUTINE;
+		return name_set(h->kind) == name_set(o->kind);
 	other = cl_hold_image(r->arena, r->stored, h, h->after);
 	return !other || str_eq(argument_types(&other->u.routine),
 			     argument_types(&o->u.routine));

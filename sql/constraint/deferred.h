@@ -7,6 +7,7 @@
 #ifndef SQL_CONSTRAINT_DEFERRED_H
 #define SQL_CONSTRAINT_DEFERRED_H
 
+#include "sql/source.h"
 #include "sql/sql.h"
 
 #define SQL_DEFERRED_BYTES_MAX (1u << 30)
@@ -83,8 +84,10 @@ bool sql_deferred_pending(struct arena *a, const struct sql_deferred *d,
 
 /* Runs the open checks of one constraint, or with 0 of all, and returns 23503
  * or 23505 for the oldest that fails.  It writes the entries of unique indexes
- * to `src`, and does not call `finish`. */
+ * to `src`, and does not call `finish`. It locks parents in the given order,
+ * which is that of the checks, or in key order. */
 struct err *sql_deferred_run(struct sql_deferred *d, struct arena *a,
-    const struct sql_env *env, struct sql_source *src, uint32_t constraint);
+    const struct sql_env *env, struct sql_source *src, uint32_t constraint,
+    enum sql_lock_order order);
 
 #endif

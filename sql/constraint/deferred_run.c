@@ -12,6 +12,7 @@
 #include "sql/constraint/foreign_locale.h"
 #include "sql/constraint/foreign_loose.h"
 #include "sql/constraint/foreign_route.h"
+#include "sql/constraint/lock_order.h"
 #include "sql/constraint/unique.h"
 
 #define WINDOW 256u
@@ -21,6 +22,7 @@ struct group {
 	struct arena *arena;
 	const struct sql_env *env;
 	struct sql_source *src;
+	enum sql_lock_order order; /* of the parents */
 	struct str keys[WINDOW];
 	uint32_t places[WINDOW]; /* in the window */
 	uint32_t n;
@@ -66,6 +68,47 @@ read_rows(struct group *g, const struct cl_table *t, const uint32_t *ids,
 
 /* ---- foreign keys ---- */
 
+struct parent_search {
+	struct sql_lock_batch batch;
+	const struct sql_foreign *k;
+	const struct str *keys;
+	bool *found;
+};
+
+/* A missing parent is reported before a later one is awaited. */
+static struct err *
+lock_parents(struct sql_lock_batch *b, size_t from, size_t n, bool *busy)
+{
+	struct parent_search *s = CONTAINER(b, struct parent_search, batch);
+
+	TRY(sql_foreign_lock_parents(s->k, b->src, b->arena, s->keys + from,
+	    (uint32_t)n, busy, s->found + from));
+	for (size_t i = from; i < from + n; i++)
+		b->stop |= !s->found[i];
+	return NULL;
+}
+
+/* The keys after the first missing one may count as missing too. */
+static struct err *
+find_parents(struct group *g, const struct sql_foreign *k,
+    const struct str *keys, uint32_t n, bool *found)
+{
+	struct parent_search s = {.k = k, .keys = keys, .found = found};
+
+	ASSERT(g->order != SQL_BACKING_OFF);
+	if (mutate("deferred_parent_unlocked"))
+		return sql_foreign_parents(
+		    k, g->src, g->arena, keys, n, false, found);
+	memset(found, 0, n * sizeof *found);
+	s.batch = (struct sql_lock_batch){.src = g->src,
+	    .arena = g->arena,
+	    .how = {.strength = SQL_ROW_KEY_SHARE, .stays = true},
+	    .order = g->order,
+	    .n = n,
+	    .lock = lock_parents};
+	return sql_lock_in_order(&s.batch);
+}
+
 static struct err *
 check_parents(struct group *g, const struct sql_foreign *k, bool kept)
 {
@@ -95,8 +138,7 @@ check_parents(struct group *g, const struct sql_foreign *k, bool kept)
 		TRY(sql_foreign_kept_parents(
 		    k, g->src, g->arena, keys, n, found));
 	else if (n)
-		TRY(sql_foreign_parents(k, g->src, g->arena, keys, n,
-		    !mutate("deferred_parent_unlocked"), found));
+		TRY(find_parents(g, k, keys, n, found));
 	for (uint32_t i = 0; i < g->n; i++)
 		met[i] = has[i] && *has[i];
 	if (k->equality)
@@ -306,7 +348,8 @@ run_all(struct sql_deferred_reader *r, struct window *w, struct group *g,
 
 struct err *
 sql_deferred_run(struct sql_deferred *d, struct arena *a,
-    const struct sql_env *env, struct sql_source *src, uint32_t constraint)
+    const struct sql_env *env, struct sql_source *src, uint32_t constraint,
+    enum sql_lock_order order)
 {
 	struct sql_deferred_reader r;
 	struct arena *own;
@@ -323,6 +366,7 @@ sql_deferred_run(struct sql_deferred *d, struct arena *a,
 	g->arena = arena_new(own, "window");
 	g->env = env;
 	g->src = src;
+	g->order = order;
 	sql_deferred_read(&r, own, d);
 	e = run_all(&r, NEW(own, struct window), g, constraint);
 	sql_deferred_set_running(d, false);

@@ -76,12 +76,17 @@ note_removals(struct gw_session *s, struct gw_portal *p, uint32_t constraint)
 static struct err *
 run_checks(struct gw_session *s, struct gw_portal *p, uint32_t constraint)
 {
+	enum sql_lock_order order =
+	    sql_written_for(p->arena, &p->env, SQL_RELEASE_11)
+		? SQL_IN_KEY_ORDER
+		: SQL_IN_GIVEN_ORDER;
+
 	TRY(note_removals(s, p, constraint));
 	for (unsigned tries = 1;; tries++) {
 		struct sql_source *src = gw_txn_source(s, p, true);
 		struct gw_txn_mark mark = gw_txn_mark(s);
 		struct err *e = sql_deferred_run(
-		    s->deferred, p->arena, &p->env, src, constraint);
+		    s->deferred, p->arena, &p->env, src, constraint, order);
 		struct cl_blocker blocker;
 		struct cl_catalog *now;
 

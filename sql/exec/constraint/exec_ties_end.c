@@ -510,6 +510,7 @@ sql_ties_end(struct sql_exec *x)
 	if (f->any_gone)
 		TRY(follow_all(x));
 	if (f->claims)
-		TRY(sql_deferred_run(f->claims, x->arena, x->env, x->src, 0));
+		TRY(sql_deferred_run(
+		    f->claims, x->arena, x->env, x->src, 0, SQL_IN_KEY_ORDER));
 	return check_needs(x);
 }

@@ -37,7 +37,8 @@ def own_cgroup():
 class Machine(Host):
     running = []
 
-    def __init__(self, name, address, root="/"):
+    def __init__(self, name, address, root="/", disk=""):
+        """`disk` is a directory that becomes its /srv, and outlasts it."""
         super().__init__(name, address)
         self.dir = tempfile.mkdtemp(prefix="skaidb-machine.")
         self.cgroup = tempfile.mkdtemp(prefix="skaidb-machine.", dir=own_cgroup())
@@ -61,6 +62,7 @@ class Machine(Host):
                 self.dir,
                 name,
                 root,
+                disk,
             ],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.DEVNULL,
@@ -89,14 +91,15 @@ class Machine(Host):
         """The name under which this program can open a file of the machine."""
         return "/proc/%d/root%s" % (self.init, name)
 
-    def shell(self, script, seconds=180):
-        """Runs a script as root, and returns its standard output."""
+    def shell(self, script, seconds=180, network=None):
+        """Runs a script as root, and returns its standard output. `network` is the
+        file of a network namespace to use instead of the machine's."""
         p = subprocess.run(
             [
                 "nsenter",
                 "--target",
                 str(self.init),
-                "--net",
+                "--net=" + network if network else "--net",
                 "--mount",
                 "--pid",
                 "--uts",

@@ -14,8 +14,8 @@ from lib import TOP
 from claims import check
 
 CLONE_NEWNET = 0x40000000
-# hosts.own_network() leaves this program's parent in the original namespace.
-OUTER_NETWORK = "/proc/%d/ns/net" % os.getppid()
+# hosts.own_network() leaves this program's parent in the original namespaces.
+PARENT = str(os.getppid())
 FILES, PROCESSES = (resource.getrlimit(x)[1]
                     for x in (resource.RLIMIT_NOFILE, resource.RLIMIT_NPROC))
 # The machine's cgroup has no controllers, and its root file system is in memory. Root
@@ -43,6 +43,10 @@ SETTINGS = {
 }
 
 
+def outside(*argv):
+    return sh("nsenter", "--target", PARENT, "--net", "--mount", *argv)
+
+
 def enter_network(file):
     """Moves the calling thread, and the threads that it starts from now on."""
     check(ctypes.CDLL(None).setns(file.fileno(), CLONE_NEWNET) == 0, "setns failed")
@@ -57,7 +61,7 @@ class PodmanMachine(Machine):
         disk = folder + "/disk"
         shutil.rmtree(disk + "/skaidb", ignore_errors=True)
         sh("git", "clone", "-q", "file://" + TOP, disk + "/skaidb")
-        sh("nsenter", "--net=" + OUTER_NETWORK, "nice", HERE + "/podman-roots", folder)
+        outside("nice", HERE + "/podman-roots", folder)
         self.home = open("/proc/self/ns/net")
         super().__init__("podman", "10.0.0.1", folder + "/root", disk)
         with open("/run/netns/" + self.name) as f:
@@ -86,11 +90,11 @@ class PodmanMachine(Machine):
     def build(self, command):
         """Runs a `docker build` in the network that reaches Debian's mirror. It makes
         no bridge there, and asks no registry."""
-        sh("cp", "/etc/hosts", "/etc/resolv.conf", self.path("/etc/"))
+        self.write("/etc/resolv.conf", outside("cat", "/etc/resolv.conf"))
         try:
             self.shell("cd /srv/skaidb; TMPDIR=/srv nice %s --network=host --pull=never"
                        " &>../build.log || { tail -40 ../build.log; false; }" % command,
-                       7200, OUTER_NETWORK)
+                       7200, "/proc/%s/ns/net" % PARENT)
         finally:
             self.write("/etc/resolv.conf", "")
 

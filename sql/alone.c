@@ -2,6 +2,7 @@
 #include "expr/val_set.h"
 #include "sql/access/need.h"
 #include "sql/bind/domain_input.h"
+#include "sql/bind/modify/exact_cast.h"
 #include "sql/bind/privilege.h"
 #include "sql/exec/constraint/exec_check.h"
 #include "sql/exec/modify/load.h"
@@ -32,6 +33,7 @@ sql_eval_argument(struct arena *a, const struct sql_env *env,
 				  "cannot use subquery in DEFAULT expression"),
 		    e->position);
 	sql_domain_input(&b, x, to.domain);
+	x = sql_require_exact_value(&b, sql_exact_param(p, i), x);
 	TRY(sql_coerce(&b, x, to.type, to.typmod, EX_ASSIGNMENT, &x));
 	return ex_eval(&ctx, x, out);
 }

@@ -5,6 +5,8 @@
 #include "sql/bind/locale.h"
 #include "sql/bind/match.h"
 #include "sql/bind/modify/carried.h"
+#include "sql/bind/modify/exact_cast.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/bind/simplified_type.h"
 #include "sql/bind/stored.h"
 #include "sql/bind/text_object.h"
@@ -315,6 +317,7 @@ describe_params(struct sql_bind *b, struct sql_prepared *p)
 	for (uint32_t i = 0; i < b->n_params; i++)
 		p->params[i] = b->params[i].type;
 	p->param_domains = sql_param_domains(b);
+	p->exact_params = sql_exact_params(b);
 }
 
 /* Prepares the statement, or that product of it unless `product` is NULL. */

@@ -160,6 +160,7 @@ struct sql_row_key {
 	bool routed; /* the key begins with the id of a partition or child */
 };
 
+struct sql_exact_column;
 struct sql_need;
 struct sql_plan;
 
@@ -172,6 +173,9 @@ struct sql_prepared {
 	uint32_t *params; /* type OIDs, inferred where the client gave none */
 	/* Set for those whose domain has a modifier; NULL if there are none. */
 	struct sql_declared *param_domains;
+	/* Set for those that got their type from such a column
+	 * (bind/modify/exact_cast.h); NULL if there are none. */
+	const struct sql_exact_column **exact_params;
 	uint32_t n_columns;
 	struct sql_column_out
 	    *columns;         /* 0 columns and !returns_rows: NoData */

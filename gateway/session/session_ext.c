@@ -12,6 +12,8 @@
 #include "gateway/session/session_uses.h"
 #include "gateway/session/statement_log.h"
 #include "gateway/session/timing.h"
+#include "sql/bind/modify/exact_cast.h"
+#include "sql/bind/new_refusal.h"
 #include "wire/oversize.h"
 
 #define IMPLICIT_COMMIT STR("COMMIT /* implicit */")
@@ -151,6 +153,20 @@ do_parse(struct gw_session *s, struct str body, struct subject *about)
 }
 
 static struct err *
+check_exact(struct gw_portal *p, uint32_t i, struct str text)
+{
+	struct err *e = sql_check_exact_text(p->arena, &p->ex,
+	    sql_exact_param(p->plan->prepared, i), text, p->params[i]);
+	struct gw_env env;
+
+	if (!e)
+		return NULL;
+	gw_session_env(
+	    p->session, p->plan->catalog, &env.ex, env.path, &env.sql);
+	return sql_refuse_or_warn(p->arena, &env.sql, e);
+}
+
+static struct err *
 bind_param(
     struct gw_portal *p, uint32_t i, uint32_t type, const struct wire_bind *m)
 {
@@ -181,6 +197,8 @@ bind_param(
 		TRY(gw_session_decode(p->session, &text));
 		e = ex_in_assigned(
 		    p->arena, &p->ex, type, typmod, text, &p->params[i]);
+		if (!e)
+			e = check_exact(p, i, text);
 	}
 	/* What the value points to is in the message: it goes with it. */
 	if (!e)

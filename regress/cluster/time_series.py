@@ -13,6 +13,7 @@ from psycopg2 import errors
 from lib import PG_BIN, Cluster, main
 from claims import check, claim, equal, wait_for
 from restored import Restored
+import pgwire
 
 COLUMNS = "site text, meter int, ts timestamptz, v float8"
 START_MS = 1700000000000
@@ -250,6 +251,26 @@ def dumps_backups_and_snapshots_keep_the_samples():
         client("psql", cluster.port, "-X", "-v", "ON_ERROR_STOP=1", "-f", dump)
         equal((answers(cluster), cluster.query(definitions)), (expected, defined))
         equal(shown(cluster, "kind", "free"), ("open time-series table",))
+
+
+@claim
+def a_parameter_without_a_type_is_not_rounded():
+    with Cluster(1, 1) as cluster:
+        cluster.query("create timeseries table t (series key (id));"
+                      "insert into t (id, ts, v) values (1, 0, 1)")
+        c = pgwire.Conn("127.0.0.1", cluster.port)
+
+        def insert(text, value="$1"):
+            c.send(pgwire.parse(f"insert into t (id, ts, v) values (1, 1, {value})"),
+                   pgwire.bind([text]), pgwire.execute(), pgwire.SYNC)
+            return [(kind, pgwire.fields(body)["C"])
+                    for kind, body in c.until_ready() if kind in "EN"]
+
+        equal(insert(str(2 ** 53 + 1)), [("E", "22000")])
+        equal(insert(str(2 ** 53 + 1), "$1::float8"), [])
+        equal(insert(str(2 ** 62)), [])
+        c.query("set skaidb.compatibility_level = 11")
+        equal(insert(str(2 ** 53 + 1)), [("N", "22000")])
 
 
 @claim

@@ -185,6 +185,7 @@ struct sql_param {
 	uint32_t type;            /* 0: not known yet */
 	uint32_t domain;          /* that the client declared it with, or 0 */
 	uint32_t inferred_domain; /* see domain_input.h; or 0 */
+	const struct sql_exact_column *exact; /* as in sql_prepared */
 };
 
 struct sql_bind {

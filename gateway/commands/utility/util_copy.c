@@ -22,7 +22,9 @@
 #include "gateway/session/session_io.h"
 #include "gateway/session/txn/txn_series.h"
 #include "sql/access/need.h"
+#include "sql/bind/modify/exact_cast.h"
 #include "sql/bind/modify/series_rules.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/bind/system.h"
 #include "sql/rewrite/policy.h"
 #include "sql/rewrite/target.h"
@@ -90,6 +92,7 @@ struct field_plan {
 	uint32_t type;
 	int32_t input_typmod;
 	const struct ex_type *fitter; /* applies the column's typmod; or NULL */
+	const struct sql_exact_column *exact; /* or NULL */
 	bool is_sample_time;
 	bool unregistered; /* register_text has yet to run */
 };
@@ -223,6 +226,20 @@ register_text(struct copy_from *c, uint32_t i)
 	    &(struct sql_prepared){.new_columns = &column, .n_new = 1});
 }
 
+/* A program of release 0.5.0 gets one warning for each column. */
+static struct err *
+check_exact(struct copy_from *c, struct field_plan *plan, struct val v)
+{
+	struct err *e =
+	    sql_check_exact_text(c->line, &c->p->ex, plan->exact, c->text, v);
+
+	if (!e)
+		return NULL;
+	TRY(sql_refuse_or_warn(c->line, &c->p->env, e));
+	plan->exact = NULL;
+	return NULL;
+}
+
 static struct err *
 field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
     struct val *out)
@@ -253,6 +270,8 @@ field_value(struct copy_from *c, uint32_t i, const struct wire_copy_field *f,
 			? sample_time(c, plan->type, out)
 			: ex_in(c->line, &c->p->ex, plan->type,
 			      plan->input_typmod, f->bytes, out));
+		if (plan->exact)
+			TRY(check_exact(c, &c->fields[i], *out));
 	}
 	if (c->types && c->types[col - c->table->columns])
 		return ex_in(c->line, &c->p->ex,
@@ -400,7 +419,8 @@ copy_data(struct copy_from *c, struct gw_copy_input in)
 }
 
 static struct field_plan
-plan_field(const struct cl_table *t, const struct cl_column *col)
+plan_field(
+    struct arena *a, const struct cl_table *t, const struct cl_column *col)
 {
 	uint32_t type = col->type == EX_UNKNOWN ? EX_TEXT : col->type;
 	const struct ex_type *def = ex_type(type);
@@ -409,6 +429,7 @@ plan_field(const struct cl_table *t, const struct cl_column *col)
 	return (struct field_plan){.type = type,
 	    .input_typmod = ex_input_typmod(type, col->typmod),
 	    .fitter = fits ? def : NULL,
+	    .exact = sql_exact_column(a, t, col->name, type),
 	    .is_sample_time = sql_series_is_time(t, col),
 	    .unregistered = col->type == EX_UNKNOWN};
 }
@@ -426,7 +447,7 @@ copy_columns(struct copy_from *c)
 	c->cols = NEW_N(c->p->arena, const struct cl_column *, c->n + 1);
 	for (uint32_t i = 0; i < c->n; i++) {
 		c->cols[i] = cl_table_column_id(c->table, c->ids[i]);
-		c->fields[i] = plan_field(c->table, c->cols[i]);
+		c->fields[i] = plan_field(c->p->arena, c->table, c->cols[i]);
 		names[i] = arena_cstr(c->p->arena, c->cols[i]->name);
 	}
 	c->format.charset = gw_session_charset(c->s);

@@ -353,6 +353,7 @@ prepare_one(struct sql_bind *b, const struct sql_stmt *inner,
 	p->plan->n_params = b->n_params;
 	p->plan->nested = b->nest.found;
 	p->plan->needs = p->needs = b->needs;
+	p->plan->bad_constant = b->bad_constant;
 	p->n_new = b->n_new;
 	p->new_columns = b->new_columns;
 	note_all_effects(b, product ? product->stmt : inner, p);
@@ -730,6 +731,8 @@ sql_open(struct arena *a, const struct sql_env *env,
 		    "statement requires %u",
 		    n, p->n_params);
 	TRY(sql_needs_check(a, env, p->needs));
+	if (p->plan->bad_constant && !sql_session_is_for_11(a, env))
+		return err_copy(a, p->plan->bad_constant);
 	c->arena = a;
 	c->prepared = p;
 	TRY(sql_exec_new(a, env, p->plan, params, src, &c->exec));

@@ -166,6 +166,7 @@ struct sql_plan {
 	uint32_t n_params;
 	struct sql_nested nested;
 	const struct sql_need *needs; /* as in sql_prepared */
+	const struct err *bad_constant; /* see sql_note_bad_constant; or NULL */
 	bool explain;
 	bool analyze;
 	bool costs;
@@ -204,6 +205,7 @@ struct sql_bind {
 	uint32_t n_subs;   /* subqueries in expressions so far */
 	uint32_t n_new, new_cap;
 	struct sql_new_column *new_columns;
+	const struct err *bad_constant; /* as in sql_plan */
 	bool calls_volatile;
 	bool calls_routines;
 	bool inline_all; /* a routine that cannot be inlined is an error */

@@ -79,6 +79,9 @@ struct err *sql_bind_returning_over(struct sql_bind *b, struct sql_change *ch,
 struct err *sql_set_part(struct sql_ectx *c, const struct cl_table *t,
     uint32_t index, const struct sql_assign *a, struct expr *old,
     struct expr **value);
+/* If e, a value for a column, is a constant that cannot be computed, each
+ * execution fails, even without a row. PostgreSQL's planner has that effect. */
+void sql_note_bad_constant(struct sql_bind *b, const struct expr *e);
 /* 42703 for a column of the target. */
 struct err *sql_no_such_column(struct sql_bind *b, const struct cl_table *t,
     const char *name, int position);

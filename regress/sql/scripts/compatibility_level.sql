@@ -122,3 +122,10 @@ truncate nowhere.t;
 comment on table nowhere.t is 'a';
 alter table nowhere.t rename to u;
 reset skaidb.compatibility_level;
+-- a constant that does not fit, in an update of no row
+create table no_rows (a varchar(2));
+set skaidb.compatibility_level = 'current';
+update no_rows set a = 'abcd';
+set skaidb.compatibility_level = 11;
+update no_rows set a = 'abcd';
+reset skaidb.compatibility_level;

@@ -60,3 +60,14 @@ execute put('y');
 select * from log order by n;
 \set QUIET on
 drop table account, movement, log;
+
+-- A constant that does not fit its column fails even if no row gets it.
+create table short (k int primary key, a varchar(2));
+merge into short using (select 1 k) s on false when matched then update set a = 'abcd';
+merge into short using (select 1 k) s on false when not matched and s.k = 2 then insert values (1, 'ab' || 'cd');
+merge into short using (select 1 k) s on false when matched then update set k = 1 / 0;
+insert into short values (1) on conflict (k) do update set a = 'abcd';
+prepare too_long as update short set a = 'abcd';
+execute too_long;
+update short set k = case when k > 0 then 1 else k / 0 end, a = 'ab  ';
+table short;

@@ -552,6 +552,8 @@ sql_bind_merge_insert(
 		if (ch->defaults[i])
 			ch->set[ch->n_set++] = (struct sql_set_col){
 			    .index = i, .expr = ch->defaults[i]};
+	for (uint32_t i = 0; i < ch->n_set; i++)
+		sql_note_bad_constant(c->b, ch->set[i].expr);
 	return NULL;
 }
 

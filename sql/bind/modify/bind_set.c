@@ -185,6 +185,7 @@ set_column(struct setting *s, const struct sql_assign *a, uint32_t index,
 	ch->set[k] = (struct sql_set_col){.index = index,
 	    .expr = value ? value : ex_const(b->arena, val_null(col->type)),
 	    .source = a->row_size ? SQL_ASSIGN_FIELD : SQL_ASSIGN_VALUE};
+	sql_note_bad_constant(b, ch->set[k].expr);
 	if (is_itself(ch, a, &ch->set[k]))
 		ch->set[k].source = SQL_ASSIGN_ITSELF;
 	s->parts[k] = a->part != NULL;

@@ -170,6 +170,34 @@ sql_bind_default(struct sql_bind *b, const struct cl_table *t, uint32_t index,
 
 /* ---- errors ---- */
 
+/* Other kinds of node may leave an argument out. */
+static bool
+is_not_constant_ev(const struct expr *e, void *arg)
+{
+	(void)arg;
+	if (e->node != EX_CALL)
+		return e->node != EX_CONST && e->node != EX_TYPMOD;
+	return e->u.func->stored || e->u.func->volatility != EX_IMMUTABLE ||
+	       e->u.func->properties & EX_BY_HOST;
+}
+
+void
+sql_note_bad_constant(struct sql_bind *b, const struct expr *e)
+{
+	struct ex_ctx ctx = {.env = b->env->ex};
+	struct err *failure;
+	struct val v;
+
+	if (b->bad_constant || e->node == EX_CONST ||
+	    ex_any_node(e, is_not_constant_ev, NULL))
+		return;
+	ctx.arena = arena_new(b->arena, "constant");
+	failure = ex_eval(&ctx, e, &v);
+	if (failure && str_has_prefix(str_c(failure->sqlstate), STR("22")))
+		b->bad_constant = err_copy(b->arena, failure);
+	arena_free(ctx.arena);
+}
+
 struct err *
 sql_no_such_column(struct sql_bind *b, const struct cl_table *t,
     const char *name, int position)

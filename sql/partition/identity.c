@@ -1,11 +1,13 @@
 /* A partition shares its parent's identity, as in PostgreSQL 17. Nothing is
  * stored for that, so ATTACH, DETACH and changes of the identity apply at once.
- * Earlier releases let a partition fill the column itself, which still works.
+ * Under version 15, and for programs of earlier releases, a partition can fill
+ * the column itself.
  */
 #include "cluster/catalog_link.h"
 #include "cluster/oid.h"
 #include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
+#include "sql/bind/new_refusal.h"
 #include "sql/partition/cache.h"
 #include "sql/partition/tree.h"
 
@@ -34,16 +36,21 @@ const struct cl_table *
 sql_part_identity_owner(struct arena *a, const struct sql_env *env,
     const struct cl_table *t, const struct cl_column *c)
 {
-	const struct cl_table *above = t;
+	const struct cl_table *above = NULL;
+	bool is_strict;
 
 	if (!t->partitioning.parent || !c || !(c->flags & CL_COL_NOT_NULL) ||
-	    c->generated || sql_has_default(c))
+	    c->generated)
 		return NULL;
-	while ((above = sql_part_parent(env->catalog, above))) {
-		const struct cl_column *own = cl_table_column(above, c->name);
+	is_strict = env->postgres >= 17 && !sql_session_is_for_11(a, env);
+	if (!is_strict && sql_has_default(c))
+		return NULL;
+	for (const struct cl_table *p = t;
+	     (is_strict || !above) && (p = sql_part_parent(env->catalog, p));) {
+		const struct cl_column *own = cl_table_column(p, c->name);
 
 		if (own && own->flags & (CL_COL_ALWAYS | CL_COL_IDENTITY))
-			break;
+			above = p;
 	}
 	if (!above || sql_written_for(a, env, SQL_RELEASE_10) ||
 	    (env->postgres < 17 && has_insert_trigger(a, env, t)))

@@ -8,6 +8,7 @@
 #include "gateway/schema/not_null.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/txn/txn_schema.h"
+#include "sql/bind/new_refusal.h"
 
 #define BAD_TABLE ERRCODE_INVALID_TABLE_DEFINITION
 
@@ -92,6 +93,35 @@ is_inherited(
 		   str_eq(x->t->pkey_name, str_c(name)));
 }
 
+/* A dump sets the default of a serial column after it has attached the table,
+ * so that gets only a warning. */
+static struct err *
+check_shared_identity(struct gw_alter_run *x, const struct sql_alter_cmd *cmd)
+{
+	const struct cl_column *c = cl_table_column(x->t, str_c(cmd->name));
+	const char *action = NULL;
+
+	if (x->p->env.postgres < 17 ||
+	    !sql_part_identity_owner(x->a, &x->p->env, x->t, c) ||
+	    gw_is_identity(c))
+		return NULL;
+	if (cmd->kind == SQL_ALTER_SET_IDENTITY)
+		action = "change identity column";
+	else if (cmd->kind == SQL_ALTER_DROP_IDENTITY && !cmd->if_exists)
+		action = "drop identity from a column";
+	else if (sql_session_is_for_11(x->a, &x->p->env))
+		return NULL;
+	else if (cmd->kind == SQL_ALTER_ADD_IDENTITY)
+		action = "add identity to a column";
+	else if (cmd->kind == SQL_ALTER_SET_DEFAULT && cmd->expr)
+		gw_session_warn(x->p->session, x->a, ERRCODE_WARNING,
+		    "the default of column \"%s\" has no effect while \"%.*s\" "
+		    "shares its parent's identity",
+		    cmd->name, STR_FMT(x->t->name));
+	return action ? ERR(x->a, BAD_TABLE, "cannot %s of a partition", action)
+		      : NULL;
+}
+
 static struct err *
 check_on_partition(struct gw_alter_run *x, const struct cl_table *parent,
     const struct sql_alter_cmd *cmd)
@@ -110,16 +140,8 @@ check_on_partition(struct gw_alter_run *x, const struct cl_table *parent,
 	if (c && c->generated && cmd->kind == SQL_ALTER_DROP_EXPRESSION)
 		return ERR(x->a, BAD_TABLE,
 		    "cannot drop generation expression from inherited column");
-	if (c &&
-	    (cmd->kind == SQL_ALTER_SET_IDENTITY ||
-		(cmd->kind == SQL_ALTER_DROP_IDENTITY && !cmd->if_exists)) &&
-	    x->p->env.postgres >= 17 &&
-	    sql_part_identity_owner(
-		x->a, &x->p->env, x->t, cl_table_column(x->t, c->name)))
-		return ERR(x->a, BAD_TABLE, "cannot %s of a partition",
-		    cmd->kind == SQL_ALTER_SET_IDENTITY
-			? "change identity column"
-			: "drop identity from a column");
+	if (c)
+		TRY(check_shared_identity(x, cmd));
 	if (c && c->flags & CL_COL_NOT_NULL &&
 	    cmd->kind == SQL_ALTER_DROP_NOT_NULL)
 		return ERR(x->a, BAD_TABLE,

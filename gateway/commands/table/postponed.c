@@ -1,5 +1,6 @@
 #include "gateway/commands/table/postponed.h"
 
+#include "expr/extension/extension.h"
 #include "gateway/commands/index/index_create.h"
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
@@ -7,9 +8,11 @@
 #include "gateway/schema/pending.h"
 #include "gateway/session/identity.h"
 #include "sql/bind/compatibility.h"
+#include "sql/bind/user_type.h"
 
 struct splitting {
 	struct gw_portal *p;
+	const struct sql_create_table *ct;
 	struct gw_made_name table;
 	struct sql_alter_table *later;
 	uint32_t cap;
@@ -35,22 +38,87 @@ names_new_relation(const struct splitting *x, const struct sql_name *n)
 }
 
 static bool
-is_object_type(const struct sql_typename *t)
+is_object_id(uint32_t type)
 {
-	return t && (strcmp(t->name.name, "regclass") == 0 ||
-			strcmp(t->name.name, "regtype") == 0);
+	return type == EX_REGCLASS || type == EX_REGTYPE;
 }
 
-/* Whether a literal as the first argument of `e` is the name of an object. */
+/* Domains over these types count too. */
 static bool
-takes_name(const struct sql_expr *e)
+is_object_type(const struct splitting *x, const struct sql_typename *t)
 {
-	const char *f = e->kind == SQL_E_CALL ? e->u.call->name.name : "";
+	struct sql_declared found;
 
-	if (e->kind == SQL_E_CAST)
-		return is_object_type(e->u.type);
+	return t && !sql_type_find(x->p->arena, &x->p->env, t, &found) &&
+	       is_object_id(found.type);
+}
+
+static bool
+routine_has_object_type(
+    const struct sql_env *env, uint32_t schema, struct str name)
+{
+	const struct cl_routine *r;
+
+	for (size_t at = 0;
+	     (r = cl_routine_each(env->catalog, schema, name, &at));) {
+		for (uint32_t i = 0; i < r->n_args; i++)
+			if (is_object_id(r->args[i].type))
+				return true;
+		if (is_object_id(r->returns))
+			return true;
+	}
+	return false;
+}
+
+/* Whether any function of this name takes or returns such a type. */
+static bool
+function_has_object_type(const struct splitting *x, const struct sql_name *n)
+{
+	const struct sql_env *env = &x->p->env;
+	const struct cl_object *schema =
+	    n->schema ? cl_find_name(env->catalog, CL_SCHEMA, env->database,
+			    str_c(n->schema))
+		      : NULL;
+	const struct ex_func *f;
+	bool found =
+	    schema && routine_has_object_type(env, schema->id, str_c(n->name));
+
+	for (uint32_t i = 0; !schema && i < env->n_path; i++)
+		found |=
+		    routine_has_object_type(env, env->path[i], str_c(n->name));
+	for (size_t at = 0; !found && (f = ex_func_at(at)); at++) {
+		if (strcmp(ex_member_name(f->name), n->name) != 0)
+			continue;
+		found = is_object_id(f->ret);
+		for (uint32_t i = 0; i < f->n_args; i++)
+			found |= is_object_id(f->args[i]);
+	}
+	return found;
+}
+
+static bool
+takes_sequence(const char *f)
+{
 	return !strcmp(f, "nextval") || !strcmp(f, "currval") ||
 	       !strcmp(f, "setval");
+}
+
+/* Whether e can give a literal such a type. */
+static bool
+has_object_type(const struct splitting *x, const struct sql_expr *e)
+{
+	if (e->kind == SQL_E_CAST)
+		return is_object_type(x, e->u.type);
+	if (e->kind == SQL_E_CALL)
+		return takes_sequence(e->u.call->name.name) ||
+		       function_has_object_type(x, &e->u.call->name);
+	for (uint32_t i = 0;
+	     e->kind == SQL_E_COLUMN && e->u.column.n && i < x->ct->n_columns;
+	     i++)
+		if (!strcmp(x->ct->columns[i].name,
+			e->u.column.parts[e->u.column.n - 1]))
+			return is_object_type(x, x->ct->columns[i].type);
+	return false;
 }
 
 static bool
@@ -63,17 +131,15 @@ is_new_name(const struct splitting *x, const struct sql_expr *e)
 	       names_new_relation(x, &n);
 }
 
-/* With `any_literal`, the expression belongs to a column of a reg* type. */
 static bool
-needs_table(
-    const struct splitting *x, const struct sql_expr *e, bool any_literal)
+has_node(const struct splitting *x, const struct sql_expr *e,
+    bool (*test)(const struct splitting *x, const struct sql_expr *e))
 {
 	const struct sql_expr **todo = NULL;
 	uint32_t n = 0, cap = 0;
 
 	for (; e; e = n ? todo[--n] : NULL) {
-		if ((any_literal && is_new_name(x, e)) ||
-		    (e->n_args && takes_name(e) && is_new_name(x, e->args[0])))
+		if (test(x, e))
 			return true;
 		for (uint32_t i = 0; i < e->n_args; i++) {
 			todo = arena_more(x->p->arena, todo, n, &cap,
@@ -83,6 +149,16 @@ needs_table(
 		}
 	}
 	return false;
+}
+
+/* `column` is the one that e belongs to, or NULL. */
+static bool
+needs_table(const struct splitting *x, const struct sql_expr *e,
+    const struct sql_column_def *column)
+{
+	return has_node(x, e, is_new_name) &&
+	       ((column && is_object_type(x, column->type)) ||
+		   has_node(x, e, has_object_type));
 }
 
 /* ---- before and after the creation ---- */
@@ -113,8 +189,7 @@ split(struct splitting *x, struct sql_constraints *list,
 	*list = (struct sql_constraints){
 	    NEW_N(a, struct sql_constraint, all.n + 1), 0};
 	for (struct sql_constraint *c = all.items; c < all.items + all.n; c++) {
-		bool needs = needs_table(
-		    x, c->expr, column && is_object_type(column->type));
+		bool needs = needs_table(x, c->expr, column);
 		struct sql_constraint *check;
 
 		if (needs && c->kind == SQL_CON_GENERATED &&
@@ -155,7 +230,7 @@ gw_create_postpone(struct gw_portal *p, uint32_t schema,
     const struct sql_create_table **ct, struct sql_alter_table *later)
 {
 	struct sql_create_table *copy = arena_dup(p->arena, *ct, sizeof **ct);
-	struct splitting x = {p, {copy->table.name, schema}, later, 0};
+	struct splitting x = {p, *ct, {copy->table.name, schema}, later, 0};
 
 	*later = (struct sql_alter_table){
 	    .object = SQL_OBJ_TABLE, .table = copy->table};

@@ -150,3 +150,16 @@ create table checked (a int, check (a > 0 and 'checked'::regclass::oid > 0) not 
 select convalidated from pg_constraint where conrelid = 'checked'::regclass;
 \set VERBOSITY sqlstate
 create table numbered (id serial default nextval('numbered_id_seq'));
+
+-- So does a literal that gets its type from a function, a domain or another column.
+reset search_path;
+create table implied ();
+create function id_of(n int, r regclass) returns oid immutable return r::oid;
+create domain relation as regclass;
+set search_path = archive, public;
+create table implied (a oid default id_of(1, 'implied'), b oid default public.id_of(r => 'implied', n => 1),
+    c relation default 'implied', d regclass, e oid default pg_partition_root('implied'),
+    label text default 'implied' check (label = 'implied'), check (coalesce(d, 'implied') = a)) partition by list (a);
+create table implied_rest partition of implied default;
+reset search_path;
+insert into archive.implied default values returning a::regclass, b::regclass, c, e::regclass, label;

@@ -7,7 +7,7 @@ import subprocess
 from lib import Cluster, main
 from claims import check, claim, equal, wait_for
 
-# ALL FUNCTIONS leaves these out, so that a dump restores into PostGIS.
+# These show no privileges of their own, so that a dump restores into PostGIS.
 ONLY_IN_SKAIDB = (r"_postgis_|(box[23]d|spheroid)_(recv|send)\(|"
                   r"geography_(in|recv|ne)\(|st_clusterkmeans\(geometry,integer\)")
 cluster = None

@@ -3,6 +3,7 @@
 #include "cluster/feature.h"
 #include "expr/agg/agg.h"
 #include "expr/extension/extension.h"
+#include "expr/extension/postgis/members.h"
 
 const char *
 sql_built_in_name(uint32_t id)
@@ -12,12 +13,18 @@ sql_built_in_name(uint32_t id)
 	return f ? f->name : ex_agg(id) ? ex_agg(id)->name : "";
 }
 
+uint32_t
+sql_member_acl_holder(uint32_t function)
+{
+	return function == GEO_FN_KMEANS_SHORT ? GEO_FN_KMEANS : function;
+}
+
 struct cl_securable
 sql_member_securable(struct arena *a, const struct cl_catalog *c,
     const struct cl_object *extension, uint32_t function)
 {
-	struct cl_securable s =
-	    cl_extension_function(a, c, &extension->u.extension, function);
+	struct cl_securable s = cl_extension_function(
+	    a, c, &extension->u.extension, sql_member_acl_holder(function));
 
 	s.name = str_c(ex_member_name(sql_built_in_name(function)));
 	if (!ex_func(function))
@@ -55,7 +62,8 @@ static void
 put_if_member(
     struct buf *acls, const struct ex_extension *x, uint32_t id, struct str acl)
 {
-	if (ex_extension_of_name(sql_built_in_name(id)) == x)
+	if (ex_extension_of_name(sql_built_in_name(id)) == x &&
+	    sql_member_acl_holder(id) == id)
 		cl_extension_put_acl(acls, id, acl);
 }
 

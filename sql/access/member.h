@@ -8,6 +8,8 @@
 
 /* The full name of a built-in function or aggregate; empty if there is none. */
 const char *sql_built_in_name(uint32_t id);
+/* The function whose ACL applies to this one; usually itself. */
+uint32_t sql_member_acl_holder(uint32_t function);
 /* As cl_extension_function, with the name. */
 struct cl_securable sql_member_securable(struct arena *a,
     const struct cl_catalog *c, const struct cl_object *extension,

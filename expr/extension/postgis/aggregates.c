@@ -2,6 +2,7 @@
 #include "expr/extension/postgis/aggregates.h"
 #include "expr/agg/agg_int.h"
 #include "expr/extension/postgis/boxes.h"
+#include "expr/extension/postgis/members.h"
 #include "expr/extension/postgis/overlay.h"
 #include "expr/extension/postgis/planar.h"
 
@@ -188,9 +189,9 @@ const struct ex_agg ex_geo_aggregates[] = {
 	CLUSTER_INTERSECTING, GEOMETRY_ARRAY, GEOMETRY),
     AGG(2201907, "postgis.st_clusterwithin", gathering, CLUSTER_WITHIN,
 	GEOMETRY_ARRAY, GEOMETRY, FLOAT8),
-    EX_PARTITIONWISE(2201908, "postgis.st_clusterkmeans", ex_geo_kmeans,
-	EX_INT4, GEOMETRY, EX_INT4),
-    EX_PARTITIONWISE(2201909, "postgis.st_clusterkmeans", ex_geo_kmeans,
+    EX_PARTITIONWISE(GEO_FN_KMEANS_SHORT, "postgis.st_clusterkmeans",
+	ex_geo_kmeans, EX_INT4, GEOMETRY, EX_INT4),
+    EX_PARTITIONWISE(GEO_FN_KMEANS, "postgis.st_clusterkmeans", ex_geo_kmeans,
 	EX_INT4, GEOMETRY, EX_INT4, FLOAT8),
     AGG(2203900, "postgis.st_asmvt", ex_geo_mvt, 0, EX_BYTEA, EX_ANYELEMENT),
     AGG(2203901, "postgis.st_asmvt", ex_geo_mvt, 0, EX_BYTEA, EX_ANYELEMENT,

@@ -42,12 +42,10 @@ matches(const char *const *patterns, struct str name)
 	return *patterns != NULL;
 }
 
-/* A window function has no defaults, so ST_ClusterKMeans has a short form. */
 bool
-ex_geo_is_private_member(struct str name, uint32_t n_args)
+ex_geo_is_private_member(struct str name)
 {
-	return matches(private, name) ||
-	       (n_args == 2 && str_eq(name, STR("st_clusterkmeans")));
+	return matches(private, name);
 }
 
 bool

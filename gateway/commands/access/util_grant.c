@@ -342,7 +342,7 @@ add_stored_routine(struct command *c, const struct sql_signature *sig)
 static struct err *
 add_routine(struct command *c, const struct sql_signature *sig)
 {
-	const uint32_t member = find_member(c, sig);
+	const uint32_t member = sql_member_acl_holder(find_member(c, sig));
 	const struct cl_object *o;
 
 	if (!member && is_plain_grant(c) && is_public_built_in(c, sig))
@@ -412,21 +412,22 @@ revokes_from_public(const struct sql_grant *t)
 /* ALL FUNCTIONS leaves out the members that PostGIS lacks, so that a dump
  * restores there. `extension` may be NULL. */
 static bool
-is_private(const struct cl_object *extension, struct str name, uint32_t n_args)
+is_private(const struct cl_object *extension, struct str name)
 {
 	return extension &&
 	       str_eq(extension->u.extension.name, STR("postgis")) &&
-	       ex_geo_is_private_member(name, n_args);
+	       ex_geo_is_private_member(name);
 }
 
 /* Returns false if the extension has the function, and it had to be left out.
  */
 static bool
 offer_member(struct command *c, const struct cl_object *extension, uint32_t id,
-    const char *name, uint32_t n_args)
+    const char *name)
 {
 	if (sql_member_extension(&c->p->env, id) != extension ||
-	    is_private(extension, str_c(ex_member_name(name)), n_args))
+	    sql_member_acl_holder(id) != id ||
+	    is_private(extension, str_c(ex_member_name(name))))
 		return true;
 	if (!may_grant_member(c, extension, id))
 		return false;
@@ -443,9 +444,9 @@ add_all_members(struct command *c, const struct cl_object *extension)
 	bool all = true;
 
 	for (size_t i = 0; (f = ex_func_at(i)); i++)
-		all &= offer_member(c, extension, f->id, f->name, f->n_args);
+		all &= offer_member(c, extension, f->id, f->name);
 	for (size_t i = 0; (g = ex_extension_agg_at(i)); i++)
-		all &= offer_member(c, extension, g->id, g->name, g->n_args);
+		all &= offer_member(c, extension, g->id, g->name);
 	if (!all &&
 	    (extension->u.extension.acls.len || revokes_from_public(c->tree)))
 		gw_session_warn(c->p->session, c->a,
@@ -472,7 +473,7 @@ add_all_routines(struct command *c, uint32_t schema)
 			    (o->u.routine.form == CL_PROCEDURE)) &&
 		    !is_private(
 			cl_find(c->p->env.catalog, CL_EXTENSION, o->extension),
-			o->u.routine.name, 0))
+			o->u.routine.name))
 			add_object(c, o);
 	for (at = 0; (o = cl_each(c->p->env.catalog, CL_EXTENSION, &at));)
 		if (word != SQL_WORD_PROCEDURE &&

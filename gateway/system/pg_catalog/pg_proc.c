@@ -38,7 +38,8 @@ end_routine(struct gw_fill *f, uint32_t id)
 {
 	const struct cl_object *o = sql_member_extension(f->env, id);
 
-	if (o)
+	/* A dump must name only the holder of a shared ACL. */
+	if (o && sql_member_acl_holder(id) == id)
 		TRY(gw_set_acl(f, "proacl",
 		    sql_member_securable(f->scratch, f->catalog, o, id)
 			.stored));

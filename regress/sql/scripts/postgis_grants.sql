@@ -19,3 +19,17 @@ REVOKE ALL ON ALL FUNCTIONS IN SCHEMA public FROM PUBLIC;
 SELECT proname, has_function_privilege('public', oid, 'execute'), pg_get_function_identity_arguments(oid)
 FROM pg_proc WHERE proname IN ('_postgis_mine', '_postgis_checks', 'st_3ddwithin') ORDER BY 1;
 SELECT 'POINT(0 0)'::geometry |=| 'POINT(0 0)'::geometry;
+-- Both forms of ST_ClusterKMeans have the same privileges.
+CREATE ROLE postgis_grants_guest;
+CREATE TABLE spot AS SELECT 'POINT(0 0)'::geometry g;
+GRANT SELECT ON spot TO PUBLIC;
+SET ROLE postgis_grants_guest;
+SELECT ST_ClusterKMeans(g, 1) OVER () FROM spot;
+RESET ROLE;
+GRANT EXECUTE ON FUNCTION st_clusterkmeans(geometry, int, float8) TO PUBLIC;
+SET ROLE postgis_grants_guest;
+SELECT ST_ClusterKMeans(g, 1) OVER () FROM spot;
+RESET ROLE;
+REVOKE EXECUTE ON FUNCTION st_clusterkmeans(geometry, int) FROM PUBLIC;
+SELECT pronargs, proacl, has_function_privilege('public', oid, 'execute') FROM pg_proc WHERE proname = 'st_clusterkmeans' ORDER BY 1;
+DROP ROLE postgis_grants_guest;

@@ -17,11 +17,33 @@ struct sql_rankings {
 	size_t bytes;
 };
 
-/* Whether the statement may keep rows of the table from its caller: by a policy
- * for any role that reads the table, or by a security barrier view. */
+/* Whether the view merely lists columns of one relation. */
 static bool
-may_hide_rows(const struct sql_env *env, const struct sql_need *needs,
-    const struct cl_table *t)
+shows_all_rows(struct arena *a, const struct cl_view *v)
+{
+	const struct sql_select *q;
+	struct sql_stmt *stmts;
+	size_t n;
+
+	if (sql_view_has_option(v, STR("security_barrier")) ||
+	    sql_parse(a, v->definition.text, &stmts, &n) || n != 1 ||
+	    stmts[0].kind != SQL_STMT_CREATE_VIEW)
+		return false;
+	q = stmts[0].u.create_view->query;
+	for (uint32_t i = 0; i < q->targets.n; i++)
+		if (q->targets.items[i].expr->kind != SQL_E_COLUMN)
+			return false;
+	return q->n_from == 1 && q->from[0]->kind == SQL_FROM_TABLE &&
+	       !q->from[0]->u.table.sample && !q->with && !q->where &&
+	       !q->distinct && !q->distinct_on.n && !q->group.n && !q->having &&
+	       !q->limit && !q->offset;
+}
+
+/* Whether the statement may keep rows of the table from its caller: by a policy
+ * for any role that reads the table, or by a view. */
+static bool
+may_hide_rows(struct arena *a, const struct sql_env *env,
+    const struct sql_need *needs, const struct cl_table *t)
 {
 	bool named = false;
 
@@ -29,8 +51,7 @@ may_hide_rows(const struct sql_env *env, const struct sql_need *needs,
 		const struct cl_object *o =
 		    n->system ? NULL : cl_find(env->catalog, n->kind, n->id);
 
-		if (o && o->kind == CL_VIEW &&
-		    sql_view_has_option(&o->u.view, STR("security_barrier")))
+		if (o && o->kind == CL_VIEW && !shows_all_rows(a, &o->u.view))
 			return true;
 		if (!o || o->kind != CL_TABLE || o->id != t->id)
 			continue;
@@ -44,8 +65,8 @@ may_hide_rows(const struct sql_env *env, const struct sql_need *needs,
 
 /* A score must depend on no row that the caller could not read by itself. */
 static bool
-hides_statistics(const struct sql_exec *root, const struct sql_scan_req *what,
-    const struct ex_search *s)
+hides_statistics(struct arena *a, const struct sql_exec *root,
+    const struct sql_scan_req *what, const struct ex_search *s)
 {
 	uint32_t columns[EX_SEARCH_FIELDS_MAX];
 
@@ -53,7 +74,7 @@ hides_statistics(const struct sql_exec *root, const struct sql_scan_req *what,
 		columns[i] =
 		    what->inverted->columns[s->fields[i].column].column;
 	return !sql_may_see(root->env, what->table->id, columns, s->n_fields) &&
-	       may_hide_rows(root->env, root->plan->needs, what->table);
+	       may_hide_rows(a, root->env, root->plan->needs, what->table);
 }
 
 /* Gives all terms one weight, as a table of one row without them would. */
@@ -82,7 +103,7 @@ fetch_statistics(struct sql_exec *x, const struct sql_exec *root,
 	if (!what.table || !x->src || !x->src->ops->term_statistics)
 		return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
 		    "score() is not supported for this table");
-	if (hides_statistics(root, &what, s)) {
+	if (hides_statistics(a, root, &what, s)) {
 		assume_statistics(s);
 		return NULL;
 	}

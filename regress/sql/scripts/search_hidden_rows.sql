@@ -8,17 +8,26 @@ create view open_memo as select id, body from memo;
 create view shielded with (security_barrier) as select id, body from memo where visible;
 create view shielded_scores with (security_barrier) as
     select id, score() from memo where visible and match(body, 'common rare');
-grant select on open_memo, shielded, shielded_scores to scoring_reader;
+create view filtered as select id, body from memo where visible;
+create view above as select * from filtered;
+create view joined as select id, body from memo join (values (1), (2)) v (id) using (id);
+grant select on filtered, above, joined, open_memo, shielded, shielded_scores to scoring_reader;
 prepare of_table as select id, round(score()::numeric, 3) from memo
     where match(body, 'common rare') and id < 3 order by id;
 execute of_table;
 select id, round(score::numeric, 3) from shielded_scores order by id;
 
--- A barrier view hides the statistics, and an ordinary view does not.
+-- A view hides the statistics, unless it merely lists columns.
 set role scoring_reader;
 select id, round(score()::numeric, 3) from shielded
     where match(body, 'common rare') order by id;
 select id, round(score::numeric, 3) from shielded_scores order by id;
+select id, round(score()::numeric, 3) from filtered
+    where match(body, 'common rare') order by id;
+select id, round(score()::numeric, 3) from above
+    where match(body, 'common rare') order by id;
+select id, round(score()::numeric, 3) from joined
+    where match(body, 'common rare') order by id;
 select id, round(score()::numeric, 3) from open_memo
     where match(body, 'common rare') and id < 3 order by id;
 reset role;

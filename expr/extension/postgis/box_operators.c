@@ -1,5 +1,6 @@
 /* The operators that compare the boxes of geometries and geographies. A value
- * without a box satisfies none, except that ~= holds for two such values. */
+ * without a box satisfies none, except that ~= holds for two empty values, and
+ * for two whose x is not a number. */
 #include "expr/extension/postgis/geocentric.h"
 #include "expr/extension/postgis/postgis.h"
 #include "expr/extension/postgis/windows.h"
@@ -44,18 +45,35 @@ PLANAR(overbelow, p.ymax <= q.ymax)
 PLANAR(above, p.ymin > q.ymax)
 PLANAR(overabove, p.ymin >= q.ymin)
 
+static void
+find_x_ev(struct geo *leaf, void *found)
+{
+	for (uint32_t i = 0; i < leaf->n; i++)
+		*(bool *)found |= !isnan(leaf->points[i].x);
+}
+
+static bool
+has_x(struct arena *a, struct val v)
+{
+	bool found = false;
+
+	ex_geo_each_leaf(ex_geo_decode(a, v), find_x_ev, &found);
+	return found;
+}
+
 BODY(same)
 {
 	struct geo_box p, q;
 	bool has_p = box_of(args[0], &p), has_q = box_of(args[1], &q);
 
-	UNUSED(ctx);
 	UNUSED(n);
-	ex_set_bool(
-	    out, has_p && has_q
-		     ? are_same(&p, &q)
-		     : has_p == has_q && ex_geo_head(args[0]).is_empty ==
-					     ex_geo_head(args[1]).is_empty);
+	if (has_p || has_q)
+		ex_set_bool(out, has_p && has_q && are_same(&p, &q));
+	else
+		ex_set_bool(out, ex_geo_head(args[0]).is_empty ==
+					 ex_geo_head(args[1]).is_empty &&
+				     !has_x(ctx->arena, args[0]) &&
+				     !has_x(ctx->arena, args[1]));
 	return NULL;
 }
 

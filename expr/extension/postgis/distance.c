@@ -186,7 +186,6 @@ MEASURING(distance, set_distance, LEAST, "ST_Distance")
 MEASURING(max_distance, set_distance, FARTHEST, "ST_MaxDistance")
 MEASURING(distance_3d, set_distance, LEAST_3D, "ST_3DDistance")
 MEASURING(within, set_within, WITHIN, "ST_DWithin")
-MEASURING(fully_within, set_within, FARTHEST, "ST_DFullyWithin")
 MEASURING(within_3d, set_within, LEAST_3D, "ST_3DDWithin")
 MEASURING(closest_point, set_link, NEAREST, GEO_POINT, "ST_ClosestPoint")
 MEASURING(shortest_line, set_link, NEAREST, GEO_LINESTRING, "ST_ShortestLine")
@@ -225,7 +224,6 @@ static const struct ex_func funcs[] = {
     OF_TWO(2201150, "st_distance", distance, FLOAT8),
     TEST(2201151, "st_dwithin", within),
     OF_TWO(2201152, "st_maxdistance", max_distance, FLOAT8),
-    TEST(2201153, "st_dfullywithin", fully_within),
     OF_TWO(2201154, "st_3ddistance", distance_3d, FLOAT8),
     TEST(2201155, "st_3ddwithin", within_3d),
     OF_TWO(2201156, "st_closestpoint", closest_point, GEOMETRY),

@@ -242,6 +242,67 @@ GEO_JOB(buffer, "ST_Buffer")
 	j->shape = ex_geo_from_geos(j, ex_geo_job_hold(j, result));
 }
 
+/* A quarter circle with so many segments lacks 0.003 % of its radius. */
+#define FINE_SEGMENTS 100
+
+struct reach {
+	struct geo_point centre;
+	double farthest;
+};
+
+static void
+centre_ev(struct geo *leaf, void *arg)
+{
+	if (leaf->n)
+		((struct reach *)arg)->centre = leaf->points[0];
+}
+
+static void
+reach_ev(struct geo *leaf, void *arg)
+{
+	struct reach *r = arg;
+
+	for (uint32_t i = 0; i < leaf->n; i++)
+		r->farthest =
+		    fmax(r->farthest, ex_geo_gap(r->centre, leaf->points[i]));
+}
+
+/* Whether each point of the second shape is that near to the first. */
+static bool
+is_fully_within(struct geo_job *j, double limit)
+{
+	const GEOSGeometry *x = ex_geo_job_input(j, 0);
+	const GEOSGeometry *y = ex_geo_job_input(j, 1);
+	struct reach r = {.farthest = 0};
+
+	/* One vertex may reach all. GEOS can leave a hole in so wide a buffer.
+	 */
+	ex_geo_each_leaf(j->shapes[0], centre_ev, &r);
+	ex_geo_each_leaf(j->shapes[1], reach_ev, &r);
+	if (r.farthest <= limit || j->shapes[0]->kind == GEO_POINT)
+		return r.farthest <= limit;
+	if (j->shapes[1]->kind == GEO_POINT) {
+		ex_geo_job_check(j, GEOSDistance_r(j->geos, x, y, &r.farthest));
+		return r.farthest <= limit;
+	}
+	if (isnan(limit))
+		return false;
+	x = limit > 0 ? GEO_MAKE(j, GEOSBuffer, x, limit, FINE_SEGMENTS)
+		      : GEO_MAKE(j, GEOSUnaryUnion, x);
+	if (j->shapes[1]->kind == GEO_COLLECTION)
+		y = GEO_MAKE(j, GEOSUnaryUnion, y);
+	return ex_geo_job_truth(j, GEOSCovers_r(j->geos, x, y));
+}
+
+GEO_JOB(fully_within, "ST_DFullyWithin")
+{
+	if (j->numbers[0] < 0)
+		GEO_JOB_REJECT(j, "Tolerance cannot be less than zero");
+	j->scalar = val_bool(!ex_geo_is_empty(j->shapes[0]) &&
+			     !ex_geo_is_empty(j->shapes[1]) &&
+			     is_fully_within(j, j->numbers[0]));
+}
+
 static void
 add_offsets(struct geo_job *j, const struct geo *g, const struct style *s,
     struct geo *lines)
@@ -389,5 +450,8 @@ static const struct ex_func funcs[] = {
     {GEO_JOB_FN(
 	 2202116, "st_offsetcurve", offset_curve, G, G, EX_FLOAT8, EX_TEXT),
 	FN_NAMES("line", "distance", "params"), FN_DEFAULTS("")},
+    {GEO_JOB_FN(
+	 2201153, "st_dfullywithin", fully_within, EX_BOOL, G, G, EX_FLOAT8),
+	FN_NAMES("geom1", "geom2", "")},
 };
 GEO_AREA(geos_overlay);

@@ -1,7 +1,8 @@
 /* The window function ST_ClusterKMeans, by Lloyd's algorithm. Each further seed
  * is the site farthest from the earlier ones, so the result is repeatable. A
- * point's Z counts, and its M is its weight. Any other shape stands at the
- * centre of its box. A row that is NULL or empty gets -1. */
+ * point's Z counts, and its M is its weight. Any other shape stands at its
+ * centroid, or with Z at the centre of its box. A row that is NULL or empty
+ * gets -1. */
 #include "expr/agg/agg_int.h"
 #include "expr/array/array.h"
 #include "expr/extension/postgis/aggregates.h"
@@ -40,6 +41,69 @@ AGG_ADD(add)
 	return ex_geo_gather(c, &in->all, args[0]);
 }
 
+/* The weighted means of the points, the lines and the areas of a shape. Each
+ * has its weight in m, and the sums of its offsets from `origin` in x and y. */
+struct moments {
+	struct geo_point origin, of[3];
+};
+
+static void
+add_mass(struct geo_point *sum, double x, double y, double weight)
+{
+	sum->x += x * weight;
+	sum->y += y * weight;
+	sum->m += weight;
+}
+
+/* `sign` is 1 for an outer ring, -1 for a hole, and 0 for any other leaf. */
+static void
+add_leaf(struct moments *m, const struct geo *leaf, int sign)
+{
+	const struct geo_point o = m->origin;
+
+	if (sign && ex_geo_ring_area(leaf) < 0)
+		sign = -sign;
+	if (leaf->n)
+		add_mass(&m->of[0], leaf->points[0].x - o.x,
+		    leaf->points[0].y - o.y, 1);
+	for (uint32_t i = 1; i < leaf->n; i++, guard_poll()) {
+		const struct geo_point p = leaf->points[i - 1];
+		const struct geo_point q = leaf->points[i];
+		const double x = (p.x - o.x) + (q.x - o.x);
+		const double y = (p.y - o.y) + (q.y - o.y);
+
+		add_mass(&m->of[1], x / 2, y / 2, ex_geo_gap(p, q));
+		add_mass(&m->of[2], x / 3, y / 3, sign * ex_geo_cross(o, p, q));
+	}
+}
+
+static void
+add_shape(struct moments *m, const struct geo *g)
+{
+	if (ex_geo_is_leaf(g->kind))
+		add_leaf(m, g, 0);
+	for (uint32_t i = 0; !ex_geo_is_leaf(g->kind) && i < g->n; i++)
+		if (g->kind == GEO_POLYGON)
+			add_leaf(m, g->parts[i], i ? -1 : 1);
+		else
+			add_shape(m, g->parts[i]);
+}
+
+/* Moves a point near g to its centroid, which only the parts of the highest
+ * dimension decide. */
+static void
+move_to_centroid(struct geo_point *p, const struct geo *g)
+{
+	struct moments m = {.origin = *p};
+	int d = 2;
+
+	add_shape(&m, g);
+	while (d && !(m.of[d].m > 0))
+		d--;
+	p->x += m.of[d].x / m.of[d].m;
+	p->y += m.of[d].y / m.of[d].m;
+}
+
 static struct err *
 read_sites(struct arena *a, const struct input *in, struct clustering *c)
 {
@@ -55,6 +119,10 @@ read_sites(struct arena *a, const struct input *in, struct clustering *c)
 		p = (struct geo_point){(b.xy.xmin + b.xy.xmax) / 2,
 		    (b.xy.ymin + b.xy.ymax) / 2, (b.zmin + b.zmax) / 2,
 		    g->kind == GEO_POINT && g->has_m ? g->points[0].m : 1};
+		if (g->kind != GEO_POINT && !g->has_z) {
+			TRY(ex_geo_need_linear(a, g, "ST_ClusterKMeans"));
+			move_to_centroid(&p, g);
+		}
 		if (!isfinite(p.x + p.y + p.z + p.m) || p.m <= 0)
 			return GEO_INVALID(a,
 			    "ST_ClusterKMeans needs finite coordinates, and "

@@ -43,3 +43,7 @@ select pg_get_indexdef('spatial'::regclass), answers();
 reset enable_seqscan;
 select amname, opcname, opcintype::regtype, opcdefault from pg_opclass c join pg_am a on a.oid = opcmethod
 where opcname like '%geo%' order by 1, 2;
+-- Shapes whose x is not a number are the same, but differ from empty ones.
+create table odd as select n, a::geometry g from unnest(array['POINT(NaN 1)', 'POINT(1 NaN)', 'POINT(NaN NaN)', 'POINT EMPTY',
+    'POINT(1 1)', 'LINESTRING(NaN NaN,NaN NaN,NaN NaN)', 'MULTIPOINT(NaN 1)', 'MULTIPOINT(1 NaN)']) with ordinality x (a, n);
+select a.n, string_agg((a.g ~= b.g)::int::text, '' order by b.n) from odd a, odd b group by 1 order by 1;

@@ -36,6 +36,12 @@ SELECT ST_ClusterIntersecting(g) IS NULL FROM spot WHERE id = 6;
 SELECT array_agg(id ORDER BY id), max(c) < 3 FROM (SELECT id, ST_ClusterKMeans(g, 3) OVER () c FROM spot) s GROUP BY c ORDER BY 1;
 SELECT max(ST_MaxDistance(g, g)) <= 20 FROM (SELECT ST_Collect(g) g FROM
     (SELECT g, ST_ClusterKMeans(g, 1, 10) OVER () c FROM spot WHERE id <> 6) s GROUP BY c) s;
+-- A line or polygon stands at its centroid, and not at the centre of its box.
+SELECT shape, c[1] = c[2] with_left FROM unnest(ARRAY['POLYGON((0 0,110 0,0 3,0 0))', 'LINESTRING(110 0,0 0,0 3,20 3)',
+    'POLYGON((0 0,0 9,110 9,110 0,0 0),(60 1,109 1,109 8,60 8,60 1))', 'MULTIPOINT(0 0,1 0,110 0)',
+    'GEOMETRYCOLLECTION(POINT(200 0),POLYGON((0 0,1 0,0 1,0 0)))', 'POLYGON((0 0,90 0,90 3,0 0))']) shape,
+    LATERAL (SELECT array_agg(c ORDER BY n) c FROM (SELECT n, ST_ClusterKMeans(g::geometry, 2) OVER () c
+        FROM unnest(ARRAY[shape, 'POINT(0 0)', 'POINT(100 0)']) WITH ORDINALITY u (g, n)) s) s;
 
 -- Random points lie in the area, each part has its share, and a seed repeats them.
 SELECT ST_NPoints(p), ST_SRID(p), ST_Covers(a, p), ST_NPoints(ST_Intersection(p, ST_GeometryN(a, 2))) BETWEEN 150 AND 250,

@@ -7,7 +7,7 @@ insert into s values (1, 'POINT(5 5)'), (2, 'POINT(1.5 1)'), (3, 'POINT EMPTY'),
   (7, 'MULTIPOINT(20 1,-7 30)'), (8, 'POLYGON((4.5 4.5,6 5,5 6.5,4.5 4.5))');
 select a.id, b.id, round(ST_Distance(a.g, b.g)::numeric, 9), ST_DWithin(a.g, b.g, 1.5), ST_AsText(ST_ShortestLine(a.g, b.g), 6),
   ST_AsText(ST_ClosestPoint(b.g, a.g), 6) from s a join s b on a.id < b.id order by 1, 2;
-select id, round(ST_MaxDistance(g, p)::numeric, 9), ST_DFullyWithin(g, p, 33), ST_AsText(ST_LongestLine(g, p))
+select id, round(ST_MaxDistance(g, p)::numeric, 9), ST_DFullyWithin(p, g, 33), ST_AsText(ST_LongestLine(g, p))
   from s, ST_Point(-20, -13) p order by id;
 select ST_Distance('POINT(0 0)', 'POINT(3 4)'), ST_DWithin('POINT(0 0)', 'LINESTRING(5 -1,5 1)', 5);
 select round(ST_3DDistance(a::geometry, b::geometry)::numeric, 9), ST_3DDWithin(a::geometry, b::geometry, 2) from (values

@@ -28,3 +28,11 @@ select k, ST_Intersects('LINESTRING(-12 -12,24 24)', ST_Point(0.5, 0.5 + k * 2::
     ST_Contains('POLYGON((-12 -12,24 24,-12 24,-12 -12))', ST_Point(0.5, 0.5 + k * 2::float8 ^ -53)) from generate_series(-1, 1) k;
 -- Products of such coordinates overflow.
 select ST_Buffer('POLYGON((0 -1e308,5 5,0 9,0 -1e308))'::geometry, 200);
+-- As in PostGIS 3.5, each point of the second shape must be that near to the first.
+select a, b, ST_DFullyWithin(a, b, r) from (values ('LINESTRING(0 0,9 0)', 'POINT(5 1)', 1), ('POINT(5 1)', 'LINESTRING(0 0,9 0)', 1),
+    ('POINT(0 0)', 'LINESTRING(3 4,0 5)', 5), ('LINESTRING(0 0,9 0)', 'LINESTRING(1 1,8 -1)', 1),
+    ('LINESTRING(0 0,0 9,9 9,9 0)', 'LINESTRING(0 0,9 0)', 4), ('POLYGON((0 0,9 0,0 9,0 0))', 'LINESTRING(0 0,1 1)', 0),
+    ('LINESTRING(0 0,9 0)', 'GEOMETRYCOLLECTION(POINT(9 1),LINESTRING(1 0,2 0))', 2), ('LINESTRING(0 0,9 0)', 'POINT EMPTY', 1),
+    ('LINESTRING(10.037 50.034,9.982 49.971,9.978 49.993,10.037 50.034)', 'LINESTRING(10 50,10.02 49.96)', 3.4),
+    ('LINESTRING(0 0,9 0)', 'LINESTRING(0 50,1 60)', 'Infinity'::float8)) v (a, b, r);
+select ST_DFullyWithin('POINT(0 0)', 'POINT(0 0)', -1);

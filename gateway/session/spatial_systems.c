@@ -74,7 +74,8 @@ entry_of(struct arena *a, const struct val *row)
 		e.system.texts[GEO_BY_AUTHORITY] =
 		    str_c(arena_printf(a, "%.*s:%d", (int)authority.len,
 			authority.p, (int)row[AUTH_SRID].u.i));
-		e.is_standard = row[AUTH_SRID].u.i == srid &&
+		e.is_standard = ex_geo_is_standard_system(srid) &&
+				row[AUTH_SRID].u.i == srid &&
 				(str_eq(authority, STR("EPSG")) ||
 				    str_eq(authority, STR("ESRI")));
 	}

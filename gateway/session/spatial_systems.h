@@ -1,8 +1,9 @@
 /* The rows of spatial_ref_sys that a session has read for postgis.
  *
- * A row that merely refers to the system of the EPSG or of Esri with the same
- * number is kept for the session, so that a query pays no request for it. Any
- * other row is kept for one statement. */
+ * A standard row, which refers to the system of the EPSG or of Esri with the
+ * same number, is kept for the session, so that a query pays no request for it.
+ * A trigger refuses to give its SRID another meaning. Any other row is kept for
+ * one statement. */
 #ifndef GATEWAY_SESSION_SPATIAL_SYSTEMS_H
 #define GATEWAY_SESSION_SPATIAL_SYSTEMS_H
 

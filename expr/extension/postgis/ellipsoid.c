@@ -71,6 +71,12 @@ range_of(int32_t srid)
 }
 
 bool
+ex_geo_is_standard_system(int32_t srid)
+{
+	return range_of(srid) != NULL;
+}
+
+bool
 ex_geo_known_ellipsoid(int32_t srid, struct geo_ellipsoid *out)
 {
 	const struct geo_system_range *range;

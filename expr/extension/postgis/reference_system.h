@@ -25,6 +25,8 @@ typedef struct err *geo_system_reader(
 void ex_geo_use_system_reader(geo_system_reader *reader);
 struct err *ex_geo_no_session(struct arena *a, int32_t srid, struct str name);
 
+/* Whether the extension installs a row for the SRID. */
+bool ex_geo_is_standard_system(int32_t srid);
 /* 4326 and 3857 are always those of the EPSG, and need no session. */
 struct err *ex_geo_system(
     struct arena *a, int32_t srid, struct geo_system *out) MUST_USE;

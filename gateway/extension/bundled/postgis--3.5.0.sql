@@ -18,6 +18,22 @@ SELECT srid, auth_name, srid, srtext, proj4text FROM skaidb.reference_systems();
 GRANT SELECT ON @extschema@.spatial_ref_sys TO PUBLIC;
 GRANT INSERT, UPDATE, DELETE ON @extschema@.spatial_ref_sys TO @extowner@;
 
+-- The authority's code decides what a row means. Nodes and sessions do not read the standard rows again.
+CREATE FUNCTION @extschema@._postgis_keep_standard_system() RETURNS trigger
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    IF EXISTS (SELECT FROM skaidb.reference_systems() s WHERE s.srid = NEW.srid
+            AND (s.auth_name, s.srid) IS DISTINCT FROM (upper(NEW.auth_name), NEW.auth_srid)) THEN
+        RAISE feature_not_supported USING MESSAGE = format('standard SRID %s cannot be redefined', NEW.srid),
+            HINT = 'Add a system with an SRID from 910000 to 998999.';
+    END IF;
+    RETURN NULL;
+END $$;
+CREATE TRIGGER keep_standard_system AFTER INSERT OR UPDATE ON @extschema@.spatial_ref_sys FOR EACH ROW
+WHEN (NEW.srid < 910000 AND (NEW.auth_srid IS DISTINCT FROM NEW.srid
+    OR upper(NEW.auth_name) IS DISTINCT FROM CASE WHEN NEW.srid < 32768 THEN 'EPSG' ELSE 'ESRI' END))
+EXECUTE FUNCTION @extschema@._postgis_keep_standard_system();
+
 -- A dump has the rows with any other SRID.
 SELECT pg_extension_config_dump('@extschema@.spatial_ref_sys',
     format('WHERE NOT srid OPERATOR(pg_catalog.<@) %L::pg_catalog.int4multirange',

@@ -69,3 +69,16 @@ select 'SPHEROID["WGS 84",6378137,298.257223563]'::spheroid, ST_Length2DSpheroid
 
 -- GEOS would search this box with a grid of 10^17 cells.
 select state($$ST_MaximumInscribedCircle('POLYGON((0 0,1e17 0,0 1,0 0))')$$);
+-- A standard SRID keeps its meaning.
+update spatial_ref_sys set auth_name = null, proj4text = '+proj=eqc +datum=WGS84' where srid = 27700;
+update spatial_ref_sys set auth_srid = 4269 where srid = 4326;
+update spatial_ref_sys set auth_name = 'epsg', srtext = null where srid = 27700;
+delete from spatial_ref_sys where srid = 3857;
+insert into spatial_ref_sys values (3857, 'ACME', 1);
+insert into spatial_ref_sys values (3857, 'EPSG', 3857);
+insert into spatial_ref_sys values (3857, 'ACME', 1) on conflict do nothing;
+-- An added row is read again, even if it names a code of the EPSG.
+insert into spatial_ref_sys values (15001, 'EPSG', 15001, null, '+proj=eqc +datum=WGS84 +x_0=1');
+select ST_X(ST_Transform('SRID=4326;POINT(0 0)', 15001));
+update spatial_ref_sys set proj4text = '+proj=eqc +datum=WGS84 +x_0=2' where srid = 15001;
+select ST_X(ST_Transform('SRID=4326;POINT(0 0)', 15001));

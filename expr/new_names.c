@@ -181,6 +181,12 @@ contested_entry(const struct cl_object *o, uint32_t from, uint32_t to)
 	return NULL;
 }
 
+const struct ex_new_name *
+ex_contested_entry(const struct cl_object *o)
+{
+	return contested_entry(o, 0, UINT32_MAX);
+}
+
 struct str
 ex_contested_name(const struct cl_object *o, uint32_t from, uint32_t to)
 {

@@ -49,6 +49,9 @@ bool ex_is_overridable(const struct cl_catalog *c, uint32_t database,
 
 /* Whether `o`, which has one of the entry's names, could hide its built-in. */
 bool ex_competes(const struct cl_object *o, const struct ex_new_name *x);
+/* Returns the entry of a built-in that has taken the name of `o` at some level,
+ * or NULL. */
+const struct ex_new_name *ex_contested_entry(const struct cl_object *o);
 /* Returns the name of `o` if a built-in takes it at a level above `from` and up
  * to `to`; otherwise an empty string. */
 struct str ex_contested_name(

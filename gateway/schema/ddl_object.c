@@ -7,10 +7,13 @@
 #include "cluster/oid.h"
 #include "cluster/privilege.h"
 #include "cluster/roles.h"
+#include "expr/name_settings.h"
+#include "expr/new_names.h"
 #include "gateway/schema/checks.h"
 #include "gateway/schema/ddl_int.h"
 #include "gateway/schema/journal.h"
 #include "gateway/schema/not_null.h"
+#include "gateway/schema/version.h"
 #include "gateway/worker/access.h"
 #include "sql/bind/extension.h"
 #include "sql/bind/member_conflict.h"
@@ -393,9 +396,42 @@ gw_ddl_set_schema(struct gw_stmt *s, struct arena *a, const struct sql_env *env,
 
 /* ---- OWNER TO ---- */
 
+void
+gw_warn_if_hidden(struct gw_change *ch, const struct cl_object *o)
+{
+	const struct cl_catalog *c = ch->catalog;
+	const bool has_name = o->kind == CL_ROUTINE || o->kind == CL_OPERATOR ||
+			      o->kind == CL_TYPE || o->kind == CL_TABLE ||
+			      o->kind == CL_VIEW;
+	const struct ex_new_name *x =
+	    has_name && !o->unnamed && !cl_id_is_temp(o->id)
+		? ex_contested_entry(o)
+		: NULL;
+	struct str name;
+	uint32_t database;
+
+	if (!x)
+		return;
+	name = ex_contested_name(o, 0, UINT32_MAX);
+	database = cl_object_database(c, o);
+	if (x->postgres > gw_database_version(ch->own, c, database) ||
+	    ex_is_overridable(c, database, x, name))
+		return;
+	gw_stmt_notice(ch->stmt, ERR_WARNING,
+	    err_hint(ERR(ch->arena, ERRCODE_WARNING,
+			 "a built-in of the same name can now hide %s \"%.*s\"",
+			 cl_object_noun(o), STR_FMT(name)),
+		"Qualify the name with its schema, or list it "
+		"in " EX_OVERRIDABLE_NAMES "."));
+}
+
 static void
 set_owner(struct gw_change *ch, struct cl_object *o, uint32_t role)
 {
+	if (cl_role_is_superuser(
+		ch->catalog, cl_object_owner(ch->catalog, o)) &&
+	    !cl_role_is_superuser(ch->catalog, role))
+		gw_warn_if_hidden(ch, o);
 	cl_object_acls_give(ch->own, ch->catalog, o, role);
 	CL_FIELD(uint32_t, o, owner_at) = role;
 }
@@ -506,7 +542,8 @@ gw_change_owner(struct gw_change *ch, const struct cl_object *o, uint32_t role)
 static struct err *
 alter_owner(struct gw_altering *x, void *arg)
 {
-	struct cl_object o = {.kind = CL_TABLE, .u.table = *x->table};
+	struct cl_object o = {
+	    .kind = CL_TABLE, .id = x->table->id, .u.table = *x->table};
 	uint32_t role = *(const uint32_t *)arg;
 
 	if (x->table->owner == role)

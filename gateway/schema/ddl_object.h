@@ -48,6 +48,9 @@ struct err *gw_ddl_set_owner(struct gw_stmt *s, struct arena *a,
 /* The same as a step of a larger change. */
 struct err *gw_change_owner(
     struct gw_change *ch, const struct cl_object *o, uint32_t role);
+/* For an object that is about to have an ordinary role in place of a superuser
+ * as its owner, and may so lose its name to a built-in (expr/new_names.h). */
+void gw_warn_if_hidden(struct gw_change *ch, const struct cl_object *o);
 /* An empty text removes the comment. */
 struct err *gw_ddl_comment(struct gw_stmt *s, struct arena *a,
     const struct gw_target *t, struct str text);

@@ -4,6 +4,8 @@
 #include "cluster/options.h"
 #include "cluster/postgres_version.h"
 #include "gateway/schema/ddl_settings.h"
+#include "sql/bind/system.h"
+#include "upgrade/catalog/reach.h"
 
 uint32_t
 gw_version_named(struct str value)
@@ -146,4 +148,46 @@ gw_check_cluster_version(
     struct arena *a, const struct cl_catalog *c, uint32_t version)
 {
 	return gw_check_database_version(a, c, 0, version);
+}
+
+/* ---- names that change their meaning ---- */
+
+void
+gw_warn_of_stored_results(const struct gw_stmt *s, struct arena *a,
+    const struct cl_catalog *c, const struct ex_reach *reach, uint32_t database)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each(c, CL_TABLE, &at));) {
+		const struct cl_table *t = &o->u.table;
+		const struct cl_object *db =
+		    cl_find(c, CL_DATABASE, t->database);
+		struct err *e;
+
+		if (o->unnamed || !db || !ex_reach_results(reach, o->id) ||
+		    (database ? db->id != database
+			      : own_version(a, c, db->id) != 0))
+			continue;
+		e = ERR(a, ERRCODE_WARNING,
+		    "table \"%.*s.%.*s\" may store results of a function "
+		    "whose meaning changes; run REINDEX (VERIFY) on it",
+		    STR_FMT(sql_schema_name(c, t->schema)), STR_FMT(t->name));
+		if (!database)
+			err_detail(e, "The table is in database \"%.*s\".",
+			    STR_FMT(db->u.database.name));
+		gw_stmt_notice(s, ERR_WARNING, e);
+	}
+}
+
+void
+gw_warn_of_version(const struct gw_stmt *s, struct arena *a,
+    const struct cl_catalog *c, uint32_t database, uint32_t version)
+{
+	const uint32_t now = database
+				 ? gw_database_version(a, c, database)
+				 : cl_cluster_postgres(cl_catalog_cluster(c));
+
+	if (now != version)
+		gw_warn_of_stored_results(
+		    s, a, c, ex_reach_of_version(a, c, now, version), database);
 }

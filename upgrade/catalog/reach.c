@@ -15,7 +15,7 @@
 enum direction { USES, USED_BY, DIRECTIONS };
 
 /* Which texts count as following the level. */
-enum subject { VALUES, ONE_ROUTINE, FORMER_RIVALS, RIVALS };
+enum subject { VALUES, ONE_ROUTINE, FORMER_RIVALS, RIVALS, VERSION_RIVALS };
 
 /* An object, a word, or one kind of a table's results. */
 struct vertex {
@@ -38,6 +38,7 @@ struct ex_reach {
 	const struct cl_catalog *catalog;
 	enum subject subject;
 	uint32_t only; /* for ONE_ROUTINE */
+	uint32_t versions[2]; /* for VERSION_RIVALS */
 	struct map *objects, *words;
 	struct vertex *work[DIRECTIONS]; /* marked, but not yet followed */
 	struct buf key;
@@ -138,6 +139,17 @@ duplicates_operator(const struct cl_object *o)
 	return same && ex_extension_of_op(same);
 }
 
+static bool
+is_rival(const struct ex_reach *g, const struct cl_object *o)
+{
+	const struct ex_new_name *x = ex_contested_entry(o);
+
+	if (g->subject == VERSION_RIVALS)
+		return x && (x->postgres > g->versions[0]) !=
+				(x->postgres > g->versions[1]);
+	return x || (g->subject == FORMER_RIVALS && duplicates_operator(o));
+}
+
 /* An operator or cast has the empty word, which every body uses. */
 static void
 add_name(struct ex_reach *g, const struct cl_object *o, struct str name)
@@ -148,9 +160,7 @@ add_name(struct ex_reach *g, const struct cl_object *o, struct str name)
 	uint32_t owner;
 
 	add_edge(g, word, vertex_of(g, o->id, 0));
-	if (g->subject < FORMER_RIVALS || o->kind == CL_CAST ||
-	    !(ex_contested_name(o, 0, UINT32_MAX).len ||
-		(g->subject == FORMER_RIVALS && duplicates_operator(o))))
+	if (g->subject < FORMER_RIVALS || o->kind == CL_CAST || !is_rival(g, o))
 		return;
 	owner = cl_object_owner(g->catalog, o);
 	if (!cl_role_is_superuser(g->catalog, owner))
@@ -294,20 +304,17 @@ add_object(struct ex_reach *g, const struct cl_object *o)
 }
 
 static struct ex_reach *
-build(struct arena *a, const struct cl_catalog *c, enum subject subject,
-    uint32_t routine)
+build(struct arena *a, const struct cl_catalog *c, struct ex_reach what)
 {
 	static const enum cl_kind kinds[] = {
 	    CL_TABLE, CL_VIEW, CL_TYPE, CL_ROUTINE, CL_OPERATOR, CL_CAST};
-	struct ex_reach *g = NEW(a, struct ex_reach);
+	struct ex_reach *g = arena_dup(a, &what, sizeof what);
 	const struct cl_object *o;
 
-	*g = (struct ex_reach){.arena = a,
-	    .catalog = c,
-	    .subject = subject,
-	    .only = routine,
-	    .objects = map_new(a),
-	    .words = map_new(a)};
+	g->arena = a;
+	g->catalog = c;
+	g->objects = map_new(a);
+	g->words = map_new(a);
 	buf_init(&g->key, a);
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
 		for (size_t at = 0; (o = cl_each(c, kinds[i], &at));)
@@ -322,20 +329,31 @@ build(struct arena *a, const struct cl_catalog *c, enum subject subject,
 struct ex_reach *
 ex_reach_new(struct arena *a, const struct cl_catalog *c)
 {
-	return build(a, c, VALUES, 0);
+	return build(a, c, (struct ex_reach){.subject = VALUES});
 }
 
 struct ex_reach *
 ex_reach_of_routine(
     struct arena *a, const struct cl_catalog *c, uint32_t routine)
 {
-	return build(a, c, ONE_ROUTINE, routine);
+	return build(
+	    a, c, (struct ex_reach){.subject = ONE_ROUTINE, .only = routine});
 }
 
 struct ex_reach *
 ex_reach_of_rivals(struct arena *a, const struct cl_catalog *c, bool former)
 {
-	return build(a, c, former ? FORMER_RIVALS : RIVALS, 0);
+	return build(a, c,
+	    (struct ex_reach){.subject = former ? FORMER_RIVALS : RIVALS});
+}
+
+struct ex_reach *
+ex_reach_of_version(
+    struct arena *a, const struct cl_catalog *c, uint32_t from, uint32_t to)
+{
+	return build(a, c,
+	    (struct ex_reach){
+		.subject = VERSION_RIVALS, .versions = {from, to}});
 }
 
 bool

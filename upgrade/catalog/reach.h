@@ -19,6 +19,10 @@ struct ex_reach *ex_reach_of_routine(
  * former names do not count. */
 struct ex_reach *ex_reach_of_rivals(
     struct arena *a, const struct cl_catalog *c, bool former);
+/* The same without `former`, for the built-ins that only one of two versions of
+ * PostgreSQL has. */
+struct ex_reach *ex_reach_of_version(
+    struct arena *a, const struct cl_catalog *c, uint32_t from, uint32_t to);
 /* Whether a stored result may come from the routine. */
 bool ex_reach_uses(const struct ex_reach *g, uint32_t routine);
 /* Whether the routine, type or index leads to text that follows the level. */

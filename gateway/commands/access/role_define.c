@@ -1,7 +1,10 @@
 /* CREATE ROLE, ALTER ROLE and ALTER ROLE ... RENAME TO. */
 #include "base/fiber.h"
+#include "cluster/catalog_kind.h"
+#include "cluster/catalog_link.h"
 #include "expr/type.h"
 #include "gateway/commands/access/role_change.h"
+#include "gateway/schema/ddl_object.h"
 #include "gateway/session/identity.h"
 #include "wire/scram.h"
 
@@ -363,6 +366,16 @@ may_alter(struct gw_roles *x, const struct cl_role *r)
 	return gw_roles_denied(x, "permission denied");
 }
 
+static void
+warn_of_hidden_objects(struct gw_change *ch, uint32_t role)
+{
+	const struct cl_object *o;
+
+	for (size_t at = 0; (o = cl_each_of_roles(ch->catalog, &role, 1, &at));)
+		if (cl_object_owner(ch->catalog, o) == role)
+			gw_warn_if_hidden(ch, o);
+}
+
 static struct err *
 decide_alter(struct gw_roles *x)
 {
@@ -391,6 +404,8 @@ decide_alter(struct gw_roles *x)
 				      "permission denied to alter role"),
 		    "The bootstrap superuser must have the SUPERUSER "
 		    "attribute.");
+	if (old->u.role.superuser && !o.u.role.superuser)
+		warn_of_hidden_objects(x->ch, o.id);
 	gw_roles_put(x, &o);
 	return gw_roles_add_members(x, o.id, &q->lists->members, plain);
 }

@@ -8,7 +8,6 @@
 #include "gateway/session/identity.h"
 #include "gateway/settings/settings_info.h"
 #include "gateway/worker/access.h"
-#include "sql/bind/system.h"
 #include "upgrade/catalog/reach.h"
 
 static struct err *
@@ -84,24 +83,6 @@ check_database_wide(
 	return NULL;
 }
 
-static void
-warn_of_stored_results(struct gw_portal *p, uint32_t database)
-{
-	const struct cl_catalog *c = p->env.catalog;
-	const struct ex_reach *reach = ex_reach_of_rivals(p->arena, c, false);
-	const struct cl_object *o;
-
-	for (size_t at = 0; (o = cl_each(c, CL_TABLE, &at));)
-		if (!o->unnamed && o->u.table.database == database &&
-		    ex_reach_results(reach, o->id))
-			gw_session_warn(p->session, p->arena, ERRCODE_WARNING,
-			    "table \"%.*s.%.*s\" may store results of a "
-			    "function "
-			    "whose meaning changes; run REINDEX (VERIFY) on it",
-			    STR_FMT(sql_schema_name(c, o->u.table.schema)),
-			    STR_FMT(o->u.table.name));
-}
-
 static struct err *
 set_overridable(
     struct gw_portal *p, struct gw_defaults_key key, const char *value)
@@ -110,9 +91,21 @@ set_overridable(
 	TRY(gw_need(p->stmt.worker, p->arena, GW_NEED_OVERRIDABLE_NAMES));
 	if (!str_eq(ex_overridable_names(p->env.catalog, key.database),
 		str_c(value ? value : "")))
-		warn_of_stored_results(p, key.database);
+		gw_warn_of_stored_results(&p->stmt, p->arena, p->env.catalog,
+		    ex_reach_of_rivals(p->arena, p->env.catalog, false),
+		    key.database);
 	return gw_ddl_set_default(
 	    &p->stmt, p->arena, key, EX_OVERRIDABLE_NAMES, value);
+}
+
+static struct err *
+prepare_version(struct gw_portal *p, uint32_t database, uint32_t version)
+{
+	TRY(gw_check_database_version(
+	    p->arena, p->env.catalog, database, version));
+	gw_warn_of_version(
+	    &p->stmt, p->arena, p->env.catalog, database, version);
+	return NULL;
 }
 
 static struct err *
@@ -131,8 +124,7 @@ set_version(struct gw_portal *p, struct gw_defaults_key key, const char *value)
 		    "Available values: 15, 17, 18.");
 	TRY(gw_need(p->stmt.worker, p->arena,
 	    version < 18 ? GW_NEED_VERSION_SETTING : GW_NEED_POSTGRES_18));
-	TRY(gw_check_database_version(
-	    p->arena, p->env.catalog, key.database, version));
+	TRY(prepare_version(p, key.database, version));
 	return gw_ddl_set_default(
 	    &p->stmt, p->arena, key, CL_VERSION_SETTING, value);
 }
@@ -157,8 +149,7 @@ gw_util_set_default(struct gw_session *s, struct gw_portal *p)
 	switch (x->set.kind) {
 	case SQL_SET_RESET_ALL:
 		if (!key.role && key.database && gw_session_info(s).superuser)
-			TRY(gw_check_database_version(p->arena, p->env.catalog,
-			    key.database,
+			TRY(prepare_version(p, key.database,
 			    cl_cluster_postgres(
 				cl_catalog_cluster(p->env.catalog))));
 		return gw_ddl_reset_defaults(&p->stmt, p->arena, key,

@@ -10,6 +10,7 @@
 #include "gateway/schema/ddl.h"
 #include "gateway/schema/sharding.h"
 #include "gateway/schema/table_options.h"
+#include "gateway/schema/version.h"
 #include "gateway/standby/requests.h"
 #include "gateway/worker/retry.h"
 #include "gateway/worker/worker.h"
@@ -154,6 +155,9 @@ set_options(struct gw_portal *p, const struct sql_options *options)
 			return set_max_lag(p, options, o);
 		TRY(read_option(p->arena, o, &change));
 	}
+	if (change.postgres)
+		gw_warn_of_version(
+		    &p->stmt, p->arena, p->env.catalog, 0, change.postgres);
 	return gw_ddl_cluster(&p->stmt, p->arena, &change);
 }
 

@@ -94,6 +94,36 @@ CREATE INDEX ON indexed (hashed(k));
 \set VERBOSITY terse
 ALTER DATABASE :"DBNAME" SET skaidb.overridable_names = 'hashint8';
 \set VERBOSITY sqlstate
+-- So does a change of the version, for the names that only one of the two has.
+SET ROLE new_names_a;
+CREATE FUNCTION crc32(bytea) RETURNS bigint IMMUTABLE RETURN 0;
+RESET ROLE;
+CREATE FUNCTION summed(bytea) RETURNS bigint IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN crc32($1); END';
+CREATE TABLE checked (k bytea);
+CREATE INDEX ON checked (summed(k));
+\set VERBOSITY terse
+ALTER DATABASE :"DBNAME" SET skaidb.postgres_version = 17;
+ALTER DATABASE :"DBNAME" SET skaidb.postgres_version = 18;
+ALTER DATABASE :"DBNAME" RESET skaidb.postgres_version;
+DROP TABLE checked;
+-- An object that passes from a superuser to an ordinary role can lose its name.
+CREATE ROLE new_names_admin SUPERUSER;
+CREATE FUNCTION diameter(int) RETURNS int RETURN 1;
+CREATE TABLE box ();
+ALTER FUNCTION summed OWNER TO new_names_a;
+ALTER FUNCTION public.diameter OWNER TO new_names_admin;
+ALTER TABLE box OWNER TO new_names_a;
+ALTER ROLE new_names_admin NOSUPERUSER;
+ALTER ROLE new_names_admin SUPERUSER;
+REASSIGN OWNED BY new_names_admin TO new_names_a;
+ALTER FUNCTION public.diameter OWNER TO postgres;
+ALTER FUNCTION public.crc32 OWNER TO postgres;
+ALTER FUNCTION public.crc32 OWNER TO new_names_a;
+ALTER FUNCTION public.diameter OWNER TO new_names_a;
+DROP FUNCTION summed, public.diameter, public.crc32;
+DROP TABLE box;
+DROP ROLE new_names_admin;
+\set VERBOSITY sqlstate
 DROP TABLE indexed;
 ALTER DATABASE :"DBNAME" RESET skaidb.overridable_names;
 

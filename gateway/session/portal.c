@@ -768,7 +768,7 @@ own_next(
 		     : gw_portal_forward(p, row, vals));
 	if (!*vals || p->run->raw_rows ||
 	    !(p->run->follows_fields || p->run->dumping ||
-		p->session->nesting.routine))
+		(p->run->hold && !p->run->kept) || p->session->nesting.routine))
 		return NULL;
 	return gw_layout_fit_row(p, row, vals);
 }

@@ -81,3 +81,14 @@ create function run(command text) returns int language plpgsql as 'begin execute
 begin;
 select s::text, run('alter type span drop attribute if exists lo'), s::text, (s).hi, s, top(s) from spans where k = 1;
 rollback;
+
+-- A held cursor follows the changes of other sessions.
+create type extent as (w int, h int);
+create temp table own_extents as select (g, -g)::extent e from generate_series(1, 2) g;
+create table extents as table own_extents;
+declare own cursor with hold for select e, array[e] from own_extents order by 1;
+declare shared cursor with hold for select e from extents order by 1;
+\! psql -Xqc 'alter type extent drop attribute w'
+fetch own; fetch shared;
+\! psql -Xqc 'alter type extent add attribute d int'
+fetch own; fetch shared;

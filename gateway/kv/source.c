@@ -221,7 +221,7 @@ may_have_layouts(struct gw_stmt *s, uint32_t table)
 }
 
 /* A schema change reads rows by their former definition. A plain read only
- * shows a later field, so it is not worth an error. */
+ * shows a later field, so it is not worth an error (may_follow_fields). */
 static bool
 needs_all_fields(const struct gw_stmt *s, const struct gw_row_in *in)
 {
@@ -232,6 +232,17 @@ needs_all_fields(const struct gw_stmt *s, const struct gw_row_in *in)
 	       !cl_id_is_temp(in->what->table->id) &&
 	       gw_uses_can_restart(s->view->uses) &&
 	       !mutate("query_shows_later_field");
+}
+
+/* A query that cannot restart goes on with its plan, and converts the whole
+ * values that it shows or passes on. */
+static bool
+may_follow_fields(const struct gw_source *src, const struct gw_row_in *in)
+{
+	const struct gw_stmt *s = src->stmt;
+
+	return !src->follows_fields && s->view && s->view->uses &&
+	       !cl_id_is_temp(in->what->table->id);
 }
 
 /* A row that is newer than the statement can have a value in a field that its
@@ -248,16 +259,25 @@ check_fields(struct gw_source *src, struct arena *a, const struct gw_row_in *in,
 		struct val v NOT_ZEROED;
 
 		if (!ex_may_hold_records(vals[i].type) || vals[i].null ||
-		    in->own || !needs_all_fields(src->stmt, in))
+		    in->own ||
+		    !(may_follow_fields(src, in) ||
+			needs_all_fields(src->stmt, in)))
 			continue;
 		v = vals[i];
 		TRY(ex_records_edit(a, count_fields_ev,
 		    &(struct field_count){src->stmt->catalog, &exceeded}, &v));
 	}
-	return exceeded && !mutate("later_field_unnoticed") &&
-		       may_have_layouts(src->stmt, what->table->id)
-		   ? outgrown(src, a)
-		   : NULL;
+	if (!exceeded || mutate("later_field_unnoticed"))
+		return NULL;
+	if (needs_all_fields(src->stmt, in))
+		return may_have_layouts(src->stmt, what->table->id)
+			   ? outgrown(src, a)
+			   : NULL;
+	src->follows_fields = true;
+	(void)gw_catalog_confirm(
+	    src->stmt->worker->catalog, src->stmt->deadline_us);
+	gw_uses_follow_fields(src->stmt->view->uses);
+	return NULL;
 }
 
 static struct err *

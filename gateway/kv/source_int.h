@@ -22,6 +22,7 @@ struct gw_source {
 	struct gw_retained *retained;     /* NULL: scans retain no rows */
 	/* A lock request has met a table lock, and none has succeeded since. */
 	bool barred;
+	bool follows_fields; /* it has called gw_uses_follow_fields */
 	/* The highest lock horizon in the replies to its lock requests;
 	 * UINT64_MAX if a reply had none (txn/held_rows.h). */
 	cl_stamp lock_horizon;

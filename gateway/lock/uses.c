@@ -748,6 +748,12 @@ gw_uses_can_restart(const struct gw_uses *u)
 	return u->session->can_restart(u->arg);
 }
 
+void
+gw_uses_follow_fields(const struct gw_uses *u)
+{
+	u->session->follow_fields(u->arg);
+}
+
 bool
 gw_uses_waits_early(const struct gw_uses *u)
 {

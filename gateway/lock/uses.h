@@ -41,6 +41,7 @@ struct gw_uses_ops {
 	bool (*routes_rows)(void *arg);
 	/* Whether it is above compatibility level 11. */
 	bool (*is_strict)(void *arg);
+	void (*follow_fields)(void *arg);
 };
 
 /* Lives in `a`, and needs gw_uses_close before that is freed. */
@@ -83,6 +84,9 @@ bool gw_uses_is_strict(const struct gw_stmt *s);
 bool gw_uses_opens_cursor(const struct gw_uses *u);
 /* Returns whether the running statement can restart without a trace. */
 bool gw_uses_can_restart(const struct gw_uses *u);
+/* It has read a value of a field that its plan lacks, and must show the fields
+ * of the newest catalog from now on. */
+void gw_uses_follow_fields(const struct gw_uses *u);
 /* Returns whether it may still wait for a schema hold before its first row. */
 bool gw_uses_waits_early(const struct gw_uses *u);
 /* The transaction has taken an explicit lock. */

@@ -25,8 +25,8 @@ struct cl_catalog *gw_plan_layout(const struct gw_plan *plan);
 const struct cl_catalog *gw_running_layout(const struct gw_session *s);
 
 /* Lets the open statements show the present fields, after the session has
- * changed some. Only those of routines follow the changes of other sessions
- * too. */
+ * changed some, or has read a value of a new one. Only held cursors and the
+ * statements of routines always follow the changes of other sessions. */
 void gw_layouts_follow(struct gw_session *s);
 /* ex_user_types.to_present. */
 void gw_layout_to_present(

@@ -10,6 +10,7 @@
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses.h"
 #include "gateway/session/activity.h"
+#include "gateway/session/layout.h"
 #include "gateway/session/restart.h"
 #include "gateway/session/txn/txn_nested.h"
 #include "gateway/txn/temp.h"
@@ -383,12 +384,19 @@ is_strict(void *arg)
 	return reads_strictly(gw_session_of(arg));
 }
 
+static void
+follow_fields(void *arg)
+{
+	gw_layouts_follow(gw_session_of(arg));
+}
+
 void
 gw_session_uses_open(struct gw_session *s)
 {
 	static const struct gw_uses_ops ops = {has_cursor_on, has_pruned,
 	    can_restart, waits_early, stores_type, needs_unread,
-	    restarts_at_gate, stays_restartable, routes_rows, is_strict};
+	    restarts_at_gate, stays_restartable, routes_rows, is_strict,
+	    follow_fields};
 
 	s->relations = gw_pending_view(s->pending)->uses =
 	    gw_uses_open(s->w, s->arena, &s->ops, &ops, s);

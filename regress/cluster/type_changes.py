@@ -140,6 +140,22 @@ def a_locking_query_shows_a_new_field_in_its_place():
 
 
 @claim
+def a_query_that_cannot_restart_shows_a_new_field_in_its_place():
+    for (c, add, drop), sql in itertools.product(KINDS, (
+            "{}", "begin; {}", "with w as (insert into log values (1)) {}")):
+        owner, user, holder = sessions()
+        pid = user.one("select pg_backend_pid()")
+        holder("select pg_advisory_lock(1)")
+        shown = pool.submit(user.one, sql.format(
+            f"select (select to_jsonb({c}) from crate where id = length(x::text) + 1)"
+            " from pg_advisory_lock(1) x"))
+        wait_for(lambda: owner.one(f"select pg_blocking_pids({pid})"), 30, "the lock")
+        owner(drop, add, f"update crate set {c}.d = 9 where id = 1")
+        holder("select pg_advisory_unlock(1)")
+        equal(shown.result(), {"h": -1, "d": 9})
+
+
+@claim
 def a_copy_keeps_the_fields_that_it_began_with():
     for c, add, drop in KINDS:
         owner, user, _ = sessions()

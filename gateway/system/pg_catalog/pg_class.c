@@ -129,6 +129,10 @@ persistence(const struct gw_fill *f, const struct gw_pg_class *c)
 			return q->unlogged ? 'u' : 'p';
 		t = cl_catalog_table(f->catalog, q->table);
 	}
+	/* Version 18 cannot create a partitioned table that is unlogged. */
+	if (t && t->partitioning.strategy && f->env->postgres >= 18 &&
+	    gw_session_dumps(f->session))
+		return 'p';
 	return t && t->unlogged ? 'u' : 'p';
 }
 

@@ -20,6 +20,7 @@ create trigger own_row before update on period for each row execute function own
 insert into period values (7);
 create table old_parent (a int not null, b int) partition by list (a);
 create table old_part partition of old_parent (b not null) default;
+create unlogged table old_unlogged (a int) partition by list (a);
 alter database :db set skaidb.postgres_version = 18;
 \connect :db
 update period set period = 1 returning enforced;
@@ -32,6 +33,11 @@ alter table old_parent detach partition old_part;
 select conrelid::regclass, conname from pg_constraint
 where conname in ('old_parent_a_not_null', 'old_parent_a_not_null1', 'old_part_b_not_null') order by 2, 1;
 alter table old_part drop constraint old_parent_a_not_null;
+-- A dump gets a partitioned table that version 18 can create.
+select relpersistence from pg_class where relname = 'old_unlogged';
+set skaidb.dump_mode = on;
+select relpersistence from pg_class where relname = 'old_unlogged';
+reset skaidb.dump_mode;
 -- The way back is refused while an object needs version 18.
 alter table t add b int generated always as (a + 1);
 \set VERBOSITY sqlstate

@@ -6,6 +6,7 @@
 #include "expr/table.h"
 #include "gateway/kv/source.h"
 #include "gateway/session/session_int.h"
+#include "sql/access/need.h"
 #include "sql/bind/extension.h"
 
 /* After so many rows, the cache starts again. */
@@ -17,6 +18,7 @@ struct entry {
 	struct geo_system system;
 	bool is_standard;
 	uint64_t statement; /* that has read it */
+	uint32_t role;      /* as which */
 };
 
 struct gw_spatial_systems {
@@ -110,6 +112,19 @@ search(struct sql_source *src, struct arena *a, const struct sql_get_req *what,
 	return e;
 }
 
+static struct err *
+check_access(
+    struct arena *a, const struct sql_env *env, const struct sql_get_req *req)
+{
+	TRY(sql_require_columns(
+	    a, env, req->table->id, req->columns, req->n_columns, CL_SELECT));
+	if (!sql_row_security_active(env->catalog, env->role, req->table))
+		return NULL;
+	return ERR(a, ERRCODE_FEATURE_NOT_SUPPORTED,
+	    "an added system cannot be read while spatial_ref_sys has "
+	    "row-level security");
+}
+
 /* It reads from the source and not by a query, because the caller may be
  * binding a statement, building an index or rewriting a table. */
 static struct err *
@@ -132,6 +147,8 @@ read_row(struct gw_session *s, const struct sql_env *env, struct arena *a,
 		return ERR(a, ERRCODE_UNDEFINED_TABLE,
 		    "the table spatial_ref_sys of postgis is missing or has "
 		    "other columns");
+	if (name.len || !ex_geo_is_standard_system(srid))
+		TRY(check_access(a, env, &req));
 	if (s->stmt)
 		*own = *s->stmt;
 	else
@@ -183,6 +200,7 @@ remember(struct gw_spatial_systems *c, struct str key, struct entry e)
 		c->added = 1;
 	}
 	e.statement = c->session->statements_run;
+	e.role = gw_session_info(c->session).role;
 	copy_texts(c->arena, &e.system);
 	kept = arena_dup(c->arena, &e, sizeof e);
 	map_put(c->entries, key, kept);
@@ -221,8 +239,9 @@ gw_spatial_system(struct gw_spatial_systems *c, struct arena *a, int32_t srid,
 {
 	const struct entry *e = map_get(c->entries, key_of(a, &srid, name));
 
-	if (!e ||
-	    !(e->is_standard || e->statement == c->session->statements_run))
+	if (!e || !(e->is_standard ||
+		      (e->statement == c->session->statements_run &&
+			  e->role == gw_session_info(c->session).role)))
 		TRY(fetch(c, a, srid, name, &e));
 	*out = e ? e->system : (struct geo_system){0};
 	copy_texts(a, out);

@@ -82,3 +82,20 @@ insert into spatial_ref_sys values (15001, 'EPSG', 15001, null, '+proj=eqc +datu
 select ST_X(ST_Transform('SRID=4326;POINT(0 0)', 15001));
 update spatial_ref_sys set proj4text = '+proj=eqc +datum=WGS84 +x_0=2' where srid = 15001;
 select ST_X(ST_Transform('SRID=4326;POINT(0 0)', 15001));
+-- Only a role that can read the table can use an added system.
+create role geodetic_guest;
+revoke select on spatial_ref_sys from public;
+set role geodetic_guest;
+select ST_X(ST_Transform('SRID=4326;POINT(0 0)', 15001));
+select round(ST_X(ST_Transform('SRID=4326;POINT(9 0)', 32632)));
+reset role;
+grant select on spatial_ref_sys to public;
+alter table spatial_ref_sys enable row level security;
+set role geodetic_guest;
+select ST_X(ST_Transform('SRID=4326;POINT(0 0)', 15001));
+reset role;
+alter table spatial_ref_sys disable row level security;
+set role geodetic_guest;
+select ST_X(ST_Transform('SRID=4326;POINT(0 0)', 15001));
+reset role;
+drop role geodetic_guest;

@@ -55,7 +55,8 @@ struct gw_snapshot {
 	struct map *tables;  /* by OID, the id under which it has read each */
 	bool finds_empty;    /* it has read a table that was truncated later */
 	struct map *checked; /* tables that snapshot_schema.c has looked up */
-	struct map *trees;   /* partitions that it has read, by their root */
+	struct map *newer_copies; /* see gw_snapshot_note_copy */
+	struct map *trees; /* partitions that it has read, by their root */
 	struct gw_past_access *access; /* past_access.c; NULL at first */
 	cl_stamp confirmed; /* its stamp, once the catalog was confirmed */
 	bool outdated;      /* a read was refused; a new snapshot may succeed */

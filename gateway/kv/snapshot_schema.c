@@ -230,6 +230,46 @@ note_read(struct gw_snapshot *snap, const struct cl_table *t)
 	map_put(snap->tables, MAP_KEY(&oid), (void *)(uintptr_t)t->id);
 }
 
+void
+gw_snapshot_note_copy(struct gw_snapshot *snap, uint32_t id, bool newer)
+{
+	if (!snap->newer_copies)
+		snap->newer_copies = map_new(snap->arena);
+	if (newer)
+		map_put(snap->newer_copies, MAP_KEY(&id), snap);
+	else
+		(void)map_del(snap->newer_copies, MAP_KEY(&id));
+}
+
+bool
+gw_snapshot_copy_is_newer(const struct gw_snapshot *snap, uint32_t id)
+{
+	return snap->newer_copies && map_get(snap->newer_copies, MAP_KEY(&id));
+}
+
+static bool
+is_newer_copy(const struct gw_stmt *s, const struct cl_table *t)
+{
+	uint32_t id = t->index ? t->index->table : t->id;
+
+	return s->snapshot && gw_snapshot_copy_is_newer(s->snapshot, id) &&
+	       own_change(s, id) == OWN_CREATED && !mutate("newer_copy_read");
+}
+
+static struct err *
+newer_copy_error(struct arena *a, const struct cl_table *t)
+{
+	return err_hint(
+	    err_detail(ERR(a, ERRCODE_SERIALIZATION_FAILURE,
+			   "could not serialize access to table \"%.*s\" "
+			   "after its rewrite",
+			   STR_FMT(t->name)),
+		"The rewrite has copied changes that were committed after the "
+		"transaction's snapshot."),
+	    "Retry the transaction, or change the table before its first "
+	    "query.");
+}
+
 /* As in PostgreSQL, TRUNCATE takes the rows from older snapshots too. It
  * normally waits for those that have read them. One that it has passed must not
  * see two sets of rows. */
@@ -345,6 +385,8 @@ gw_snapshot_check_table(
 	*own = false;
 	if (!o || mutate("replaced_table_read"))
 		return NULL;
+	if (is_newer_copy(s, &o->u.table))
+		return newer_copy_error(a, &o->u.table);
 	if (o->stamp > s->snapshot->kept.stamp) {
 		enum own_change change = own_change(s, id);
 
@@ -409,7 +451,8 @@ gw_snapshot_of_table(struct gw_stmt *s, struct arena *a,
 		e = gw_snapshot_hides(s, a, &what, &hidden);
 	if (hidden)
 		as_of.snapshot = CL_SNAPSHOT_NEW + 1; /* below all rows */
-	*lost = e && err_is(e, ERRCODE_SNAPSHOT_TOO_OLD);
+	*lost =
+	    e && (err_is(e, ERRCODE_SNAPSHOT_TOO_OLD) || is_newer_copy(s, t));
 	*stamp = *lost ? s->snapshot->kept.stamp : as_of.snapshot;
 	return *lost ? NULL : e;
 }

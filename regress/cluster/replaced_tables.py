@@ -154,6 +154,31 @@ def a_statement_that_waits_for_a_detach_uses_the_remaining_partitions():
 
 
 @claim
+def a_block_does_not_read_later_commits_in_its_own_rewrite():
+    drop = "alter table other drop constraint other_pkey"
+    later = "insert into other values (2, 0)"
+    for write, change, found in (
+            (later, drop, "40001"), ("delete from other", drop, "40001"),
+            (later, drop + "; alter table other add primary key (v, id)", "40001"),
+            (later, "alter table other drop id", "40001"),
+            ("alter table other alter v type bigint", drop, "40001"),
+            ("select", drop, [(1,)]), (later, drop + "; truncate other", [(0,)]),
+            (later, f"savepoint s; {drop}; rollback to s", [(1,)]),
+            # PostgreSQL rewrites the table too, and shows the newest rows.
+            (later, drop + "; alter table other alter v type bigint", [(2,)]),
+            (later, "alter table other add r float default random()", [(2,)]),
+            (later, "set local skaidb.compatibility_level = 11;" + drop, [(2,)])):
+        owner, user = fresh(), Session(REPEATABLE + "select")
+        owner.cur.execute(write)
+        equal((user.run(change), user.run("select count(v) from other")),
+              (None, found), (write, change))
+    owner, user = fresh(), Session(REPEATABLE + "select")
+    owner.cur.execute(later)
+    equal(user.run(drop + "; insert into other values (2, 1); commit"), None)
+    equal(owner.run("select count(*) from other"), [(3,)])
+
+
+@claim
 def reindex_in_a_snapshot_leaves_the_rows_to_other_snapshots():
     for begin in REPEATABLE, SERIALIZABLE:
         owner, user = fresh(), Session(REPEATABLE + "select")

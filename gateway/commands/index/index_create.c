@@ -13,7 +13,6 @@
 #include "gateway/schema/checks.h"
 #include "gateway/schema/pending_int.h"
 #include "gateway/session/txn/txn_schema.h"
-#include "gateway/txn/conflict.h"
 #include "gateway/txn/superseded.h"
 #include "sql/bind/check.h"
 #include "sql/bind/compatibility.h"
@@ -79,15 +78,9 @@ gw_computed_try(struct arena *a, const struct sql_env *env,
 struct err *
 gw_index_rewrite(struct gw_portal *p, struct gw_rewrite *r)
 {
-	struct gw_snapshot *snap = gw_txn_info(p->session).snapshot;
-	uint32_t id;
-
 	gw_rewrite_force(r);
-	TRY(gw_rewrite_run(&p->stmt, r, &id));
-	/* The block reads the copy from now on, which has the newest rows. */
-	return snap && !cl_id_is_temp(id)
-		   ? gw_conflict_table(&p->stmt, r->arena, snap, r->bound)
-		   : NULL;
+	r->for_index = true;
+	return gw_rewrite_run(&p->stmt, r, &(uint32_t){0});
 }
 
 static struct err *

@@ -15,8 +15,7 @@ struct err *gw_index_create(struct gw_portal *p, const struct cl_table *t,
  * statement, rewrites the table with the block's rows, and runs it again. */
 struct err *gw_index_command(struct gw_portal *p,
     struct err *(*run)(struct gw_session *, struct gw_portal *));
-/* Runs a rewrite that must not change what the block sees: 40001 if the table
- * has changed since the block's snapshot. */
+/* Runs a rewrite that only serves to build indexes. */
 struct gw_rewrite;
 struct err *gw_index_rewrite(struct gw_portal *p, struct gw_rewrite *r);
 /* Adds an EXCLUDE constraint to the table with this OID, and sets *out to the

@@ -1,6 +1,7 @@
 /* REINDEX. It replaces each index by a new one (reindex.c), so that rows keep
  * their ctid and xmin. Where that is not possible it rewrites the table, which
  * derives all of its indexes again (gateway/commands/table/rewrite.h). */
+#include "cluster/hierarchy.h"
 #include "cluster/oid.h"
 #include "cluster/roles.h"
 #include "expr/index.h"
@@ -13,6 +14,7 @@
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/rewrite_int.h"
 #include "gateway/commands/target.h"
+#include "gateway/kv/snapshot_schema.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/schema/affected.h"
@@ -319,18 +321,20 @@ method_for(const struct reindexing *x, const struct cl_table *t)
 
 /* Undoes the rewrite if the table has changed since the block's snapshot. */
 static struct err *
-try_rebuild(const struct reindexing *x, uint32_t table, bool *done)
+try_rebuild(const struct reindexing *x, const struct cl_table *t, bool *done)
 {
 	struct gw_session *s = x->p->session;
+	const struct gw_snapshot *snap = gw_txn_info(s).snapshot;
 	struct gw_overlay *block = x->p->stmt.pending->block;
 	struct gw_schema_mark schema = gw_txn_schema_mark(s);
 	struct gw_overlay_mark rows = gw_overlay_mark(block);
-	struct err *e = rebuild(x, table);
+	const struct cl_table *copy;
 
-	*done = !err_is(e, ERRCODE_SERIALIZATION_FAILURE) || x->p->stmt.stale ||
-		!gw_txn_info(s).snapshot;
+	TRY(rebuild(x, t->id));
+	copy = cl_table_by_oid(gw_temp_newest(&x->p->stmt), cl_table_oid(t));
+	*done = !snap || !copy || !gw_snapshot_copy_is_newer(snap, copy->id);
 	if (*done)
-		return e;
+		return NULL;
 	gw_overlay_cut(block, rows);
 	return gw_txn_schema_cut(s, x->p->arena, schema);
 }
@@ -344,7 +348,7 @@ rebuild_table(struct reindexing *x, const struct cl_table *t)
 	if (method == REWRITE)
 		return rebuild(x, t->id);
 	if (method == PREFER_REWRITE)
-		TRY(try_rebuild(x, t->id, &done));
+		TRY(try_rebuild(x, t, &done));
 	if (!done)
 		TRY(replace_all(x, t));
 	return x->rewrites ? rebuild(x, t->id) : NULL;

@@ -7,6 +7,7 @@
 #include "gateway/commands/partition/partition.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/commands/table/alter_not_null.h"
+#include "gateway/commands/table/rewrite_int.h"
 #include "gateway/routine/event.h"
 #include "gateway/schema/stale_index.h"
 #include "sql/bind/check.h"
@@ -175,6 +176,7 @@ fill_rows(struct gw_alter_run *x, const char *name, struct str draws)
 	TRY(gw_alter_rewrite(x));
 	x->rewrite_reasons |= GW_REWRITE_FOR_DEFAULT;
 	c = cl_table_column(x->t, str_c(name));
+	x->rewrite->renews_rows |= !c->is_virtual;
 	if (c->generated) {
 		TRY(sql_generated_bind(x->a, &x->p->env, x->t, c, &value));
 		gw_rewrite_generated(x->rewrite, c, value);

@@ -3,7 +3,9 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/oid.h"
 #include "cluster/publication.h"
+#include "expr/xml/xml.h"
 #include "gateway/commands/table/alter.h"
+#include "gateway/commands/table/rewrite_int.h"
 #include "gateway/routine/event.h"
 #include "gateway/schema/depend.h"
 #include "gateway/schema/pending.h"
@@ -18,6 +20,7 @@ struct retyping {
 	struct cl_column to;
 	struct expr *value; /* over the old row */
 	bool in_place;
+	bool converts; /* PostgreSQL would surely rewrite the table */
 };
 
 struct retypings {
@@ -110,6 +113,29 @@ keeps_values(struct gw_alter_run *x, const struct retyping *r,
 		return false;
 	return (from->type == to->type && from->typmod == to->typmod) ||
 	       !is_index_input(x, from->id);
+}
+
+static bool
+is_timestamp(uint32_t type)
+{
+	return type == EX_TIMESTAMP || type == EX_TIMESTAMPTZ;
+}
+
+/* Whether PostgreSQL may keep the rows, also where skaidb rewrites them. */
+static bool
+may_relabel(const struct cl_column *from, const struct cl_column *to)
+{
+	uint32_t x = from->type, y = to->type;
+
+	return type_widens(from, to) ||
+	       (x != y && ((is_timestamp(x) && is_timestamp(y)) ||
+			      (x == EX_CIDR && y == EX_INET) ||
+			      (x == EX_BIT && y == EX_VARBIT) ||
+			      (x == EX_INT4 && y == EX_OID) ||
+			      (x == EX_OID && y == EX_INT4) ||
+			      ((x == EX_XML || ex_is_plain_text(x)) &&
+				  to->typmod < 0 &&
+				  (y == EX_BPCHAR || ex_is_plain_text(y)))));
 }
 
 /* ---- binding ---- */
@@ -212,6 +238,8 @@ bind_one(struct gw_alter_run *x, const struct sql_alter_cmd *cmd,
 	all->n++;
 	TRY(sql_default_convert(x->a, env, x->t, r->from, &r->to));
 	r->in_place = keeps_values(x, r, cmd->expr);
+	r->converts = !is_plain_using(x, cmd->expr, &r->to) ||
+		      !may_relabel(r->from, &r->to);
 	TRY(gw_check_type_users(
 	    x->a, env, table, (uint32_t)(r->from - x->t->columns)));
 	return gw_temp_users_check_retype(&x->p->stmt, x->a, env, table);
@@ -316,6 +344,7 @@ gw_alter_column_types(struct gw_alter_run *x)
 	x->rewrite_reasons |= GW_REWRITE_FOR_TYPE;
 	for (uint32_t i = 0; i < all.n; i++) {
 		all.items[i].to.missing = STR_NONE;
+		x->rewrite->renews_rows |= all.items[i].converts;
 		gw_rewrite_column(
 		    x->rewrite, &all.items[i].to, all.items[i].value);
 	}

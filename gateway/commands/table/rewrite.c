@@ -11,6 +11,7 @@
 #include "gateway/commands/inherit/inherit.h"
 #include "gateway/commands/table/alter.h"
 #include "gateway/commands/table/rewrite_load_key.h"
+#include "gateway/kv/snapshot_schema.h"
 #include "gateway/kv/source.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/routine/maintenance.h"
@@ -18,7 +19,9 @@
 #include "gateway/schema/pending_int.h"
 #include "gateway/schema/pending_read.h"
 #include "gateway/schema/renumber.h"
+#include "gateway/session/context.h"
 #include "gateway/task/index_texts.h"
+#include "gateway/txn/conflict.h"
 #include "gateway/txn/temp.h"
 #include "sql/bind/new_refusal.h"
 #include "sql/constraint/exclusion.h"
@@ -40,6 +43,7 @@ struct running {
 	bool empty;              /* the first change has done all */
 	bool in_place;           /* the rows need no copy */
 	bool online;             /* writers go on during the first pass */
+	bool newer_rows;         /* by compare_with_snapshot */
 	struct id_list held;     /* tables whose writers wait */
 	struct id_list partners; /* by foreign keys whose values stay */
 	struct sql_env env;      /* with the catalog after the last change */
@@ -515,6 +519,41 @@ decide_create(struct gw_change *ch, void *arg)
 	return x->empty ? swap_at_once(ch, x) : NULL;
 }
 
+/* ---- the block's snapshot ---- */
+
+static struct gw_snapshot *
+snapshot_of_block(const struct running *x)
+{
+	return gw_pending_in_block(x->stmt) && !cl_id_is_temp(x->r->bound->id)
+		   ? gw_txn_info(gw_session_of(x->env.ex->arg)).snapshot
+		   : NULL;
+}
+
+/* A block reads the newest rows of a table that it has rewritten, so they must
+ * be those of its snapshot. Release 0.5.0 demanded that only for indexes. Call
+ * it when the writers have stopped. */
+static struct err *
+compare_with_snapshot(struct running *x)
+{
+	struct gw_snapshot *snap = snapshot_of_block(x);
+	const struct gw_rewrite *r = x->r;
+	struct gw_stmt *s = x->stmt;
+	struct err *e;
+
+	if (!snap || r->renews_rows)
+		return NULL;
+	if (!r->for_index && !gw_snapshot_copy_is_newer(snap, r->bound->id) &&
+	    sql_session_is_for_11(r->arena, &x->env))
+		return NULL;
+	s->catalog = r->env->catalog;
+	e = gw_conflict_table(s, r->arena, snap, r->bound);
+	s->catalog = x->env.catalog;
+	x->newer_rows =
+	    !s->stale && (err_is(e, ERRCODE_SERIALIZATION_FAILURE) ||
+			     err_is(e, ERRCODE_SNAPSHOT_TOO_OLD));
+	return x->newer_rows ? NULL : e;
+}
+
 /* ---- a primary key without a copy ---- */
 
 static struct err *
@@ -591,8 +630,10 @@ add_key_in_place(struct running *x)
 	TRY(verify_keys(x));
 	CODE_PROBE("load_keys_adopted", x->in_place);
 	CODE_PROBE("load_keys_refuted", !x->in_place);
-	if (x->in_place)
+	if (x->in_place) {
+		TRY(compare_with_snapshot(x));
 		return change(x, decide_adopt);
+	}
 	if (!x->online)
 		return NULL;
 	TRY(gw_pending_cut(s->pending, x->r->arena, mark));
@@ -733,6 +774,7 @@ run_ev(void *arg)
 		return NULL;
 	x->pin.copy = x->r->id;
 	TRY(x->empty ? await_partners(x) : copy_and_swap(x));
+	TRY(compare_with_snapshot(x));
 	TRY(check_foreign_keys(x));
 	if (x->r->cascaded && ops->notice)
 		ops->notice(ops->notice_arg, x->r->cascaded);
@@ -809,5 +851,7 @@ gw_rewrite_run(struct gw_stmt *s, struct gw_rewrite *r, uint32_t *id)
 	s->catalog = before.catalog;
 	s->applied = before.applied;
 	*id = r->id ? r->id : r->bound->id;
+	if (!e && (r->id || x.in_place) && snapshot_of_block(&x))
+		gw_snapshot_note_copy(snapshot_of_block(&x), *id, x.newer_rows);
 	return e ? err_copy(r->arena, e) : NULL;
 }

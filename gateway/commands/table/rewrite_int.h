@@ -32,6 +32,10 @@ struct gw_rewrite {
 	uint32_t columns_cap, values_cap;
 	bool computes; /* some column is requested */
 	bool forced, reindexes, rebinds, loads;
+	bool for_index; /* by gw_index_rewrite */
+	/* PostgreSQL rewrites the table too, and then shows a block all the
+	 * copied rows, whatever its snapshot. */
+	bool renews_rows;
 	uint32_t reindexed; /* the OID that REINDEX INDEX names, or 0 */
 	bool drops_key, cascade;
 	bool suspends; /* an index, by gw_index_suspend */

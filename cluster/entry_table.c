@@ -4,6 +4,7 @@
 #include "cluster/catalog_link.h"
 #include "cluster/journal.h"
 #include "cluster/loss.h"
+#include "cluster/parent_name.h"
 #include "cluster/publication.h"
 #include "cluster/shards.h"
 
@@ -166,6 +167,8 @@ cl_schema_lacks_entry_table(
 	struct cur key = cur_of(schema->key);
 	uint32_t table = cur_be32(&key), known = cl_schema_entry_table(schema);
 
+	if (cl_cond_is_name(schema))
+		return false;
 	return cl_schema_duties(c, table, UINT32_MAX) > known ||
 	       (known && cl_net_fence_of(c, table, UINT32_MAX) > known);
 }

@@ -23,7 +23,8 @@ enum {
 	KEEPS_KEYS = 128,
 	AWAITS_PARENT = 256,
 	LOCAL = 512,
-	HOLD_FLAGS = 1023
+	RENAMES_PARENT = 1024,
+	HOLD_FLAGS = 2047
 };
 
 enum {
@@ -106,7 +107,8 @@ cl_hold_object(struct arena *a, const struct cl_hold *h)
 			   (h->lockable ? LOCKABLE : 0) |
 			   (h->keeps_keys ? KEEPS_KEYS : 0) |
 			   (h->awaits_parent ? AWAITS_PARENT : 0) |
-			   (h->local ? LOCAL : 0));
+			   (h->local ? LOCAL : 0) |
+			   (h->renames_parent ? RENAMES_PARENT : 0));
 	buf_lenstr(&b, h->before);
 	buf_lenstr(&b, h->after);
 	buf_varint(&b, h->n_names);
@@ -140,6 +142,7 @@ cl_hold_read(struct arena *a, const struct cl_object *o, struct cl_hold *out)
 	out->lockable = flags & LOCKABLE;
 	out->keeps_keys = flags & KEEPS_KEYS;
 	out->awaits_parent = flags & AWAITS_PARENT;
+	out->renames_parent = flags & RENAMES_PARENT;
 	out->before = cur_lenstr(&r.c);
 	out->after = cur_lenstr(&r.c);
 	out->n_names = read_count(&r, UINT32_MAX, 1);

@@ -65,6 +65,9 @@ struct cl_hold {
 	bool keeps_keys;
 	/* It replaces a table that this one refers to. */
 	bool awaits_parent;
+	/* A table gets another name, and its children are not held for that
+	 * (parent_name.h). From CL_FEATURE_LOCK_RULES on. */
+	bool renames_parent;
 	/* Encoded objects. `before` is kept only for a table that existed, and
 	 * `after` is empty if the object is dropped. */
 	struct str before, after;

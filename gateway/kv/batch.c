@@ -1,12 +1,14 @@
 #include "gateway/kv/batch.h"
 
 #include "cluster/entry_table.h"
+#include "cluster/parent_name.h"
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/kv/parts.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/transact.h"
 #include "gateway/lock/awaited.h"
+#include "gateway/lock/parent_uses.h"
 #include "gateway/worker/worker.h"
 
 #define FRAMING_BYTES 64u
@@ -90,6 +92,7 @@ make_proposal(const struct round *r, const struct gw_group *g, uint32_t first,
 	const struct gw_routed *rows = &g->rows[first];
 	struct cl_propose m = {.placement = g->placement, .slot = g->slot};
 	size_t most = r->stmt->worker->conf->proposal_bytes;
+	struct gw_parent_names names = {0};
 	size_t bytes = 0, tables = 0;
 	uint32_t n;
 
@@ -99,9 +102,14 @@ make_proposal(const struct round *r, const struct gw_group *g, uint32_t first,
 		bytes += row->alone ? most : gw_batch_row_bytes(row);
 		if (n && bytes > most)
 			break;
-		tables += needs_schema(r, rows, n);
+		if (!needs_schema(r, rows, n))
+			continue;
+		tables++;
+		gw_parent_names_add(r->stmt, r->by.arena, row->table, &names);
 	}
-	m.conds = NEW_N(r->by.arena, struct cl_cond, n + tables);
+	m.conds = NEW_N(r->by.arena, struct cl_cond, n + tables + names.n);
+	for (; m.n_conds < names.n; m.n_conds++)
+		m.conds[m.n_conds] = names.conds[m.n_conds];
 	m.writes = NEW_N(r->by.arena, struct cl_write, n);
 	for (uint32_t i = 0; i < n; i++) {
 		const struct gw_batch_row *row = row_of(r, &rows[i]);
@@ -184,6 +192,10 @@ has_moved(const struct round *r, const struct gw_proposal *p,
 	if (p->outcome != GW_END_STALE || p->sqlstate ||
 	    world_mono_us(r->stmt->worker->world) >= r->stmt->deadline_us)
 		return false;
+	for (uint32_t i = 0; i < p->msg.n_conds; i++)
+		if (cl_cond_is_name(&p->msg.conds[i]) &&
+		    !cl_name_cond_table(now, &p->msg.conds[i]))
+			return false;
 	for (uint32_t i = 0; i < p->msg.n_writes; i++) {
 		const struct gw_batch_row *row = row_of(r, &rows[i]);
 		const struct cl_table *t = schema_of(row);

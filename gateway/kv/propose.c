@@ -7,6 +7,7 @@
 #include "cluster/entry_table.h"
 #include "cluster/loss.h"
 #include "cluster/object_ids.h"
+#include "cluster/parent_name.h"
 #include "cluster/site.h"
 #include "gateway/kv/assumed_draw.h"
 #include "gateway/kv/snapshot.h"
@@ -112,7 +113,9 @@ proposal_stale(const struct run *r, const struct gw_proposal *p)
 		struct cur id = cur_of(key);
 		const struct cl_table *t = cl_catalog_table(now, cur_be32(&id));
 
-		if (c && cl_cond_is_site(c))
+		if (c && cl_cond_is_name(c) && !cl_name_cond_table(now, c))
+			return true;
+		if (c && (cl_cond_is_site(c) || cl_cond_is_name(c)))
 			continue;
 		if (c && cl_cond_marks_drop(c))
 			return cl_placement_gone(now, p->msg.placement);

@@ -9,6 +9,7 @@
 #include "expr/table.h"
 #include "gateway/kv/batch.h"
 #include "gateway/kv/xmin.h"
+#include "gateway/lock/parent_uses.h"
 #include "gateway/worker/stats.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
@@ -102,8 +103,12 @@ make_rows(struct gw_source *src, struct arena *a, struct sql_write *w,
 	struct gw_stmt *s = src->stmt;
 
 	TRY(gw_stmt_check(s, a));
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
+		if (i && w[i].table == w[i - 1].table)
+			continue;
 		TRY(gw_view_may_write(s, a, w[i].table));
+		TRY(gw_parent_may_write(s, a, w[i].table));
+	}
 	for (struct gw_batch_row *row = rows; row < rows + n; row++, w++) {
 		struct str value;
 

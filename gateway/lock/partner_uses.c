@@ -2,6 +2,7 @@
 
 #include "cluster/hierarchy.h"
 #include "cluster/oid.h"
+#include "gateway/lock/parent_uses.h"
 #include "gateway/worker/view.h"
 #include "gateway/worker/worker.h"
 
@@ -48,6 +49,8 @@ void
 gw_partner_use_ancestors(const struct gw_stmt *s, const struct cl_table *top,
     const struct cl_table *t, bool writes)
 {
+	if (writes)
+		gw_parent_enter(s, top);
 	if (!gw_uses_is_strict(s))
 		return;
 	while (t->id != top->id &&

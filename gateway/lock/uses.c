@@ -76,8 +76,8 @@ index_uses(struct gw_uses *u)
 		map_put(u->index, MAP_KEY(&u->items[i].oid), (void *)(i + 1));
 }
 
-static struct use *
-use_of(struct gw_uses *u, uint32_t oid)
+struct use *
+gw_use_of(struct gw_uses *u, uint32_t oid)
 {
 	uintptr_t at =
 	    u->index ? (uintptr_t)map_get(u->index, MAP_KEY(&oid)) : u->n;
@@ -94,8 +94,8 @@ use_of(struct gw_uses *u, uint32_t oid)
 	return &u->items[u->n - 1];
 }
 
-static struct access *
-note_access(const struct gw_uses *u, struct access *x)
+struct access *
+gw_use_note(const struct gw_uses *u, struct access *x)
 {
 	if (!x->first_portal) {
 		x->first_portal = u->portal ? u->portal : UINT64_MAX;
@@ -151,16 +151,16 @@ gw_uses_enter(struct gw_uses *u, uint64_t portal, bool in_snapshot, unsigned to)
 bool
 gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to)
 {
-	struct use *use = use_of(u, oid);
+	struct use *use = gw_use_of(u, oid);
 	struct access *x = to & GW_TO_WRITE ? &use->write : &use->read;
 	bool added = x->last_statement != u->statement;
 
 	if (!(to & GW_TO_WRITE))
 		note_passed_gate(u, use);
-	note_access(u, x)->last_statement = u->statement;
+	gw_use_note(u, x)->last_statement = u->statement;
 	use->read_in_block |= (to & GW_TO_READ_IN_BLOCK) != 0;
 	if (to & GW_TO_WRITE && !(to & GW_TO_LOCK_ROWS))
-		note_access(u, &use->change)->last_statement = u->statement;
+		gw_use_note(u, &use->change)->last_statement = u->statement;
 	if (!(to & GW_TO_ONLY_INSERT))
 		use->needed_statement = u->statement;
 	if (to & GW_TO_LOAD)
@@ -172,7 +172,7 @@ gw_uses_add(struct gw_uses *u, uint32_t oid, unsigned to)
 void
 gw_uses_lock(struct gw_uses *u, uint32_t oid)
 {
-	(void)note_access(u, &use_of(u, oid)->lock);
+	(void)gw_use_note(u, &gw_use_of(u, oid)->lock);
 }
 
 static void
@@ -181,9 +181,9 @@ note_search(const struct gw_stmt *s, const struct cl_table *t, struct use *x)
 	enum cl_table_mode mode = gw_statement_mode(s, t);
 
 	if (mode >= CL_ROW_SHARE_MODE)
-		(void)note_access(s->view->uses, &x->search);
+		(void)gw_use_note(s->view->uses, &x->search);
 	if (mode == CL_ROW_EXCLUSIVE)
-		(void)note_access(s->view->uses, &x->search_to_change);
+		(void)gw_use_note(s->view->uses, &x->search_to_change);
 }
 
 void
@@ -194,10 +194,10 @@ gw_uses_search(const struct gw_stmt *s, const struct cl_table *t, bool changes)
 
 	if (!u || cl_id_is_temp(t->id))
 		return;
-	x = use_of(u, cl_table_oid(t));
-	(void)note_access(u, &x->search);
+	x = gw_use_of(u, cl_table_oid(t));
+	(void)gw_use_note(u, &x->search);
 	if (changes)
-		(void)note_access(u, &x->search_to_change);
+		(void)gw_use_note(u, &x->search_to_change);
 }
 
 static void
@@ -209,11 +209,11 @@ reach_table(const struct gw_stmt *s, const struct cl_table *t, unsigned to)
 		t = cl_catalog_table(s->catalog, t->index->table);
 	if (t && s->view && s->view->uses && !cl_id_is_temp(t->id) &&
 	    (writes || t->partitioning.parent || t->n_parents)) {
-		struct use *x = use_of(s->view->uses, cl_table_oid(t));
+		struct use *x = gw_use_of(s->view->uses, cl_table_oid(t));
 
 		if (!writes)
 			note_passed_gate(s->view->uses, x);
-		(void)note_access(s->view->uses, writes ? &x->write : &x->read);
+		(void)gw_use_note(s->view->uses, writes ? &x->write : &x->read);
 		x->has_rows |= writes;
 		x->may_write_later |=
 		    (s->view->uses->intent & GW_TO_READ_THEN_WRITE) != 0;
@@ -221,7 +221,7 @@ reach_table(const struct gw_stmt *s, const struct cl_table *t, unsigned to)
 			note_search(s, t, x);
 		if (to != GW_TO_WRITE)
 			return;
-		(void)note_access(s->view->uses, &x->change);
+		(void)gw_use_note(s->view->uses, &x->change);
 		x->without_key |= !s->alone && !cl_table_has_key(t) &&
 				  !t->partitioning.strategy;
 	}
@@ -261,6 +261,8 @@ gw_uses_withdraw(struct gw_uses *u)
 			x->change.first_portal = 0;
 		if (x->removal.first_statement == u->statement)
 			x->removal.first_portal = 0;
+		if (x->through.first_statement == u->statement)
+			x->through.first_portal = 0;
 		x->read.last_statement = x->write.last_statement = 0;
 		x->change.last_statement = x->load_statement = 0;
 		x->overtaken |= !x->read.first_portal && !x->write.first_portal;
@@ -330,6 +332,8 @@ gw_uses_back(struct gw_uses *u, uint32_t savepoint)
 			x->change = (struct access){0};
 		if (x->removal.savepoint >= savepoint)
 			x->removal = (struct access){0};
+		if (x->through.savepoint >= savepoint)
+			x->through = (struct access){0};
 		if (x->lock.savepoint >= savepoint)
 			x->lock = (struct access){0};
 		if (x->search.savepoint >= savepoint)
@@ -343,7 +347,7 @@ bool
 gw_uses_overtaken(const struct gw_stmt *s, uint32_t oid)
 {
 	return s->view && s->view->uses &&
-	       use_of(s->view->uses, oid)->overtaken;
+	       gw_use_of(s->view->uses, oid)->overtaken;
 }
 
 static bool
@@ -356,7 +360,7 @@ bool
 gw_uses_earlier(const struct gw_stmt *s, uint32_t oid)
 {
 	struct gw_uses *u = s->view ? s->view->uses : NULL;
-	const struct use *x = u ? use_of(u, oid) : NULL;
+	const struct use *x = u ? gw_use_of(u, oid) : NULL;
 
 	return x && (is_earlier(u, &x->read) || is_earlier(u, &x->write));
 }
@@ -389,6 +393,9 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 {
 	unsigned uses = x->read.first_portal ? GW_HAS_READ : 0;
 
+	/* A rename also waits for the writers that have not named the table. */
+	if (x->through.first_portal && !x->write.first_portal)
+		uses |= GW_HAS_READ;
 	if (x->read_in_block && !x->lock.first_portal && !is_unused(x))
 		uses |= GW_MAY_READ_AGAIN;
 	if (x->change.first_portal && !mutate("write_counts_as_lock"))
@@ -531,7 +538,7 @@ stake_of(const struct gw_uses *u, const struct use *x,
 		return GW_STAKE_FAILURE;
 	if (u->passed_owner == m->pid && m->pid)
 		return GW_STAKE_STATEMENT;
-	return cursor || has_written ||
+	return cursor || has_written || is_earlier(u, &x->through) ||
 		       (wanted & ~(writers | GW_HAS_CHANGED) &&
 			   is_earlier(u, &x->read))
 		   ? GW_STAKE_TRANSACTION
@@ -653,7 +660,7 @@ move_gate(struct gw_worker *w, const struct cl_users_get *m)
 static bool
 is_newcomer(struct gw_uses *u, uint32_t oid)
 {
-	return is_unused(use_of(u, oid));
+	return is_unused(gw_use_of(u, oid));
 }
 
 /* A reader that has a snapshot waits only while the table keeps its name and
@@ -680,7 +687,7 @@ stops(const struct gate *g, struct gw_uses *u, uint32_t oid, unsigned to)
 		return true;
 	if (g->lasting && wanted & GW_OWNER_IS_IDLE && !(wanted & to) &&
 	    is_newcomer(u, oid))
-		use_of(u, oid)->passed_idle = true;
+		gw_use_of(u, oid)->passed_idle = true;
 	if (g->lasting)
 		return wanted & to && !u->passes_lasting &&
 		       !costs_snapshot(wanted, to) &&
@@ -801,11 +808,11 @@ reach_passed(const struct gw_stmt *s, struct arena *a, const struct cl_table *t,
     unsigned to, bool removes_key, uint32_t passed)
 {
 	struct gw_uses *u = s->view->uses;
-	struct use *x = use_of(u, cl_table_oid(t)), before = *x;
+	struct use *x = gw_use_of(u, cl_table_oid(t)), before = *x;
 
 	reach_table(s, t, to);
 	if (removes_key)
-		(void)note_access(u, &x->removal);
+		(void)gw_use_note(u, &x->removal);
 	if (!passed || gates_passed(u) >= passed)
 		return NULL;
 	*x = before;
@@ -851,7 +858,7 @@ gw_uses_reach_write(const struct gw_stmt *s, struct arena *a,
 		t = cl_catalog_table(s->catalog, t->index->table);
 	if (!u || !t || cl_id_is_temp(t->id))
 		return NULL;
-	x = use_of(u, cl_table_oid(t));
+	x = gw_use_of(u, cl_table_oid(t));
 	if (!(removes_key ? x->removal : x->change).first_portal &&
 	    gw_gates_any(u) && u->session->restarts_at_gate(u->arg) &&
 	    !mutate("passed_writer_ungated"))

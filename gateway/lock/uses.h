@@ -41,6 +41,9 @@ struct gw_uses_ops {
 	bool (*routes_rows)(void *arg);
 	/* Whether it is above compatibility level 11. */
 	bool (*is_strict)(void *arg);
+	/* Whether it is at that level or above, where changes wait for users.
+	 */
+	bool (*expects_waits)(void *arg);
 	void (*follow_fields)(void *arg);
 };
 

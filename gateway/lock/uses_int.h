@@ -24,6 +24,11 @@ struct use {
 	/* Of a partition or a foreign key's child, by statements that would
 	 * lock or change its rows. */
 	struct access search, search_to_change;
+	/* The writes of its partitions or children through it, with the
+	 * cl_table_name_hash that they rely on (parent_uses.h). */
+	struct access through;
+	uint32_t name;
+	uint64_t entered_statement; /* the last gw_parent_enter */
 	uint64_t load_statement;   /* the last COPY */
 	uint64_t needed_statement; /* the last one that names it for its rows */
 	bool read_in_block, without_key, overtaken;
@@ -77,6 +82,11 @@ struct gw_uses {
 	uint32_t n_waits;
 	uint64_t waits_since_us;
 };
+
+/* Adds the relation if it is new. The result is valid until the next call. */
+struct use *gw_use_of(struct gw_uses *u, uint32_t oid);
+/* Makes the running statement the first one of x if it has none. Returns x. */
+struct access *gw_use_note(const struct gw_uses *u, struct access *x);
 
 static inline uint32_t
 pid_of(const struct gw_uses *u)

@@ -11,6 +11,7 @@
 #include "cluster/hierarchy.h"
 #include "cluster/holders.h"
 #include "cluster/journal.h"
+#include "cluster/parent_name.h"
 #include "cluster/shape.h"
 #include "gateway/kv/propose.h"
 #include "gateway/kv/snapshot.h"
@@ -25,6 +26,7 @@ struct telling {
 	const struct cl_catalog *catalog;
 	const struct cl_table **tables; /* that are still there */
 	uint32_t n;
+	struct cl_ancestors renamed;        /* of those tables */
 	const struct gw_replaced *replaced; /* or NULL */
 	enum cl_announcement after;
 	cl_stamp leased; /* out: the end of the tables' key leases */
@@ -54,7 +56,8 @@ static void
 tell_slot(const struct telling *x, const struct cl_table *first, uint32_t slot,
     struct cl_propose *m)
 {
-	struct cl_cond *conds = NEW_N(x->arena, struct cl_cond, x->n + 1);
+	struct cl_cond *conds =
+	    NEW_N(x->arena, struct cl_cond, x->n + x->renamed.n + 1);
 	struct cl_span span = cl_group_span(
 	    cl_catalog_placement(x->catalog, first->placement), (uint16_t)slot);
 
@@ -69,6 +72,9 @@ tell_slot(const struct telling *x, const struct cl_table *first, uint32_t slot,
 		if (x->tables[i]->placement == first->placement)
 			conds[m->n_conds++] = condition(
 			    x, CL_COND_SCHEMA, x->tables[i], span.first);
+	for (uint32_t i = 0; i < x->renamed.n; i++)
+		conds[m->n_conds++] = condition(
+		    x, CL_COND_SCHEMA, x->renamed.items[i], span.first);
 }
 
 /* A partitioned table has no rows, but writers of its partitions name it. */
@@ -132,6 +138,21 @@ is_first_of_placement(const struct telling *x, uint32_t i)
 	return true;
 }
 
+/* A leader that knows such a version refuses the writes through the old name.
+ */
+static void
+find_renamed(struct telling *x)
+{
+	struct cl_ancestors all = {0};
+
+	for (uint32_t i = 0; i < x->n; i++)
+		cl_ancestors_add(x->arena, x->catalog, x->tables[i], &all);
+	x->renamed = (struct cl_ancestors){.items = all.items};
+	for (uint32_t i = 0; i < all.n; i++)
+		if (cl_table_renamer(x->catalog, all.items[i]->id))
+			all.items[x->renamed.n++] = all.items[i];
+}
+
 static struct err *
 tell_once(struct telling *x, const uint32_t *ids, uint32_t n, bool *again)
 {
@@ -143,6 +164,7 @@ tell_once(struct telling *x, const uint32_t *ids, uint32_t n, bool *again)
 		if (t)
 			x->tables[x->n++] = t;
 	}
+	find_renamed(x);
 	for (uint32_t i = 0; i < x->n; i++)
 		if (is_first_of_placement(x, i))
 			TRY(tell_placement(x, x->tables[i], again));

@@ -153,8 +153,9 @@ claim_partners(struct gw_change *ch, struct gw_claims *all, struct map *seen,
 		all->items[i].partner = true;
 }
 
-/* Writers meet only the holds of the tables that get their rows. A block that
- * renames a parent and then copies it would miss the rows of such writers. */
+/* A block that renames a parent and then copies it must not miss later writes
+ * through the old name. In release 0.5.0 those stated no name, and so met only
+ * the holds of the tables that got their rows. */
 static void
 claim_below_renamed(struct gw_change *ch, struct gw_claims *all,
     struct map *seen, const struct cl_object *o)
@@ -164,7 +165,10 @@ claim_below_renamed(struct gw_change *ch, struct gw_claims *all,
 
 	if (o->kind != CL_TABLE || o->deleted ||
 	    !gw_pending_in_block(ch->stmt) ||
-	    !gw_pending_awaits_users(ch->stmt))
+	    !gw_pending_awaits_users(ch->stmt) ||
+	    (ch->stmt->pending->is_strict &&
+		!gw_pending_is_new(ch->stmt, o->id) &&
+		gw_has_level(ch->stmt, CL_FEATURE_LOCK_RULES)))
 		return;
 	was = cl_catalog_table(ch->base, o->id);
 	if (!was || cl_find(ch->base, CL_TABLE, o->id)->unnamed ||

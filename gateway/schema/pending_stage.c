@@ -213,6 +213,26 @@ keep_key_name(struct gw_change *ch, const struct cl_hold *h, struct cl_table *t)
 		cl_key_name_copy(t, &before.u.table);
 }
 
+/* Otherwise claim_below_renamed has claimed the children. */
+static bool
+renames_parent(const struct staging *x, const struct cl_hold *h,
+    const struct cl_object *stored, const struct cl_object *o)
+{
+	const struct cl_table *t = &o->u.table;
+
+	/* A rewrite drops the old id, under which others know the table. */
+	if (o->deleted)
+		return h->renames_parent;
+	if (o->kind != CL_TABLE || !stored || h->created ||
+	    !(t->partitioning.strategy || t->was_inherited) ||
+	    (t->schema == stored->u.table.schema &&
+		str_eq(t->name, stored->u.table.name)))
+		return false;
+	return h->renames_parent ||
+	       (x->pending->is_strict &&
+		   gw_has_level(x->ch->stmt, CL_FEATURE_LOCK_RULES));
+}
+
 static void
 make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 {
@@ -251,6 +271,7 @@ make_hold(struct staging *x, const struct gw_claim *c, struct cl_hold *h)
 	h->lockable = c->lockable;
 	h->keeps_keys = h->passive && (h->keeps_keys || c->keeps_keys);
 	h->awaits_parent = h->passive && (h->awaits_parent || c->awaits_parent);
+	h->renames_parent = renames_parent(x, h, stored, &o);
 	h->dropped = o.deleted;
 	h->after = o.deleted ? STR_NONE : encoded(ch->own, &o);
 	gw_hold_note(ch, x->after, c, h);

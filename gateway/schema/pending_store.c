@@ -86,10 +86,11 @@ store_table(struct cl_ddl *d, struct arena *a, const struct cl_hold *h,
 	if (is_undo)
 		go_back(t, &stored->u.table);
 	/* Nodes stop the writers of other sessions by the version. Those know
-	 * the committed one, or that of an exposed hold. */
+	 * the committed one, or that of an exposed hold. The announcement of
+	 * a rename needs a version that no earlier change has had. */
 	if (!h->created && !h->exposed &&
 	    (t->version == decoded(a, h, h->before).u.table.version ||
-		(was_exposed && h->dropped)))
+		(was_exposed && h->dropped) || h->renames_parent))
 		t->version++;
 	o.unnamed = stored->unnamed;
 	t->load_key = stored->u.table.load_key;

@@ -384,6 +384,20 @@ is_strict(void *arg)
 	return reads_strictly(gw_session_of(arg));
 }
 
+static bool
+awaits_views(const struct gw_session *s)
+{
+	uint32_t level = gw_settings_derived(s->settings)->compat_level;
+
+	return !level || level >= CL_FEATURE_TABLE_USERS;
+}
+
+static bool
+expects_waits(void *arg)
+{
+	return awaits_views(gw_session_of(arg));
+}
+
 static void
 follow_fields(void *arg)
 {
@@ -396,7 +410,7 @@ gw_session_uses_open(struct gw_session *s)
 	static const struct gw_uses_ops ops = {has_cursor_on, has_pruned,
 	    can_restart, waits_early, stores_type, needs_unread,
 	    restarts_at_gate, stays_restartable, routes_rows, is_strict,
-	    follow_fields};
+	    expects_waits, follow_fields};
 
 	s->relations = gw_pending_view(s->pending)->uses =
 	    gw_uses_open(s->w, s->arena, &s->ops, &ops, s);
@@ -475,14 +489,6 @@ await_gate(struct gw_session *s, struct arena *a, const struct cl_catalog *c,
 	if (!running && !gw_activity_ending(s))
 		fiber_uncancel(s->fiber);
 	return e;
-}
-
-static bool
-awaits_views(const struct gw_session *s)
-{
-	uint32_t level = gw_settings_derived(s->settings)->compat_level;
-
-	return !level || level >= CL_FEATURE_TABLE_USERS;
 }
 
 /* Returns at a moment when no gate stops any of the needs. */

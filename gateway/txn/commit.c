@@ -8,6 +8,7 @@
 #include "gateway/kv/commit_path.h"
 #include "gateway/kv/source.h"
 #include "gateway/kv/xmin.h"
+#include "gateway/lock/parent_uses.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/writers.h"
 #include "gateway/txn/capture.h"
@@ -98,9 +99,22 @@ row_key(struct buf *keys, const struct gw_group *g, uint32_t i)
 	return str_skip(buf_view(keys), at);
 }
 
+static struct gw_parent_names
+parent_names(const struct sharing *sh, const struct gw_group *g)
+{
+	struct gw_parent_names names = {0};
+
+	for (uint32_t i = 0; i < g->n; i++)
+		if (!i || change_at(g, i - 1)->table != change_at(g, i)->table)
+			gw_parent_names_add(sh->stmt, sh->by.arena,
+			    change_at(g, i)->table->t, &names);
+	return names;
+}
+
+/* The name of a parent counts as a further condition of the first table. */
 static void
 part_schemas(const struct sharing *sh, const struct gw_group *g,
-    struct gw_commit_part *p)
+    const struct gw_parent_names *names, struct gw_commit_part *p)
 {
 	for (uint32_t i = 0; i < g->n; i++) {
 		const struct gw_overlay_table *t = change_at(g, i)->table;
@@ -116,6 +130,10 @@ part_schemas(const struct sharing *sh, const struct gw_group *g,
 		    CL_COND_SCHEMA, buf_view(&b),
 		    cl_schema_arg(t->t->version,
 			gw_capture_duties(sh->by.now, t, sh->entry_tables))};
+	}
+	for (uint32_t i = 0; i < names->n; i++) {
+		p->tables[p->msg.n_conds] = p->tables[0];
+		p->msg.conds[p->msg.n_conds++] = names->conds[i];
 	}
 	p->n_schemas = p->msg.n_conds;
 }
@@ -235,7 +253,8 @@ part_of(const struct sharing *sh, const struct gw_group *g,
 {
 	struct arena *a = sh->by.arena;
 	size_t asked = (size_t)g->n * (sh->unshared ? 2 : 1);
-	uint32_t tables = sh->n_tables < g->n ? sh->n_tables : g->n;
+	const struct gw_parent_names names = parent_names(sh, g);
+	uint32_t tables = (sh->n_tables < g->n ? sh->n_tables : g->n) + names.n;
 	uint64_t tokens[GW_ROW_TOKENS];
 	struct buf keys;
 
@@ -249,7 +268,7 @@ part_of(const struct sharing *sh, const struct gw_group *g,
 	p->msg.writes = NEW_N(a, struct cl_write, g->n);
 	p->asked = NEW_N(a, const struct gw_row_change *, asked);
 	p->tables = NEW_N(a, const struct gw_overlay_table *, tables);
-	part_schemas(sh, g, p);
+	part_schemas(sh, g, &names, p);
 	for (uint32_t i = 0; i < g->n; i++) {
 		struct str key = row_key(&keys, g, i);
 		bool fenced;

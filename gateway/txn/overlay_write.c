@@ -10,6 +10,7 @@
 #include "gateway/kv/source_large.h"
 #include "gateway/kv/watch.h"
 #include "gateway/kv/xmin.h"
+#include "gateway/lock/parent_uses.h"
 #include "gateway/lock/registration.h"
 #include "gateway/lock/rowlocks.h"
 #include "gateway/lock/tablelock.h"
@@ -556,6 +557,8 @@ write_check(struct writing *wr)
 			TRY(gw_nested_ddl_check_write(
 			    wr->os->src.stmt, wr->arena, w->table));
 			TRY(may_write(wr, w->table));
+			TRY(gw_parent_may_write(
+			    wr->os->src.stmt, wr->arena, w->table));
 			TRY(begin_write(wr, w->table));
 		}
 		TRY(gw_overlay_pinned(wr->os, wr->arena, w->table, &p));

@@ -668,6 +668,71 @@ def writers_wait_for_the_uncommitted_rename_of_a_parent():
 
 
 @claim
+def the_rename_of_a_parent_passes_only_the_direct_writers_of_its_children():
+    nested = """
+        create table mid partition of tree for values in (3) partition by list (k);
+        create table low partition of mid default; create table heir () inherits (log);
+        insert into other values (2), (3); insert into low values (3);
+        insert into heir values (1);
+        alter table tree add foreign key (k) references other on delete cascade"""
+    for parent, direct, through in (
+            ("tree", "insert into leaf1 values (1)", "insert into tree values (2)"),
+            ("tree", "insert into leaf1 values (1)", "delete from other where id = 2"),
+            ("mid", "insert into low values (3)", "insert into tree values (3)"),
+            ("log", "insert into heir values (2)", "update log set n = 3 where n = 1")):
+        for begin in "begin;", BEGIN_11:
+            owner = fresh()
+            owner.cur.execute(nested)
+            rename = f"begin; alter table {parent} rename to old; table old"
+            passing, writer = Session(begin + direct), Session(begin + through)
+            renamed = owner.blocked(rename, by=writer)
+            equal((writer.run("rollback"), bool(renamed.result()), passing.run(direct)),
+                  (None, True, None), through)
+            written = writer.blocked(begin + through, by=owner)
+            equal((owner.run("rollback"), written.result(), writer.run("commit")),
+                  (None, None, None), through)
+            equal((owner.run(rename + "; commit"), passing.run("commit")), (None, None))
+
+
+@claim
+def a_missed_writer_cannot_commit_through_the_old_name_of_a_parent():
+    for end in "select", "commit":
+        owner = fresh()
+        writer = Session("begin; insert into tree values (1)")
+        direct = Session("begin; insert into leaf2 values (2)")
+        owner.cur.execute("set skaidb.ddl_wait = 0; begin;"
+                          "alter table tree rename to old;"
+                          "create table tree as table old;" + end)
+        equal((writer.run("commit"), direct.run("commit")), ("40001", None), end)
+        equal(owner.run("commit; select k from old order by k"), [(1,), (2,), (2,)])
+
+
+@claim
+def an_older_program_writes_through_a_parent_beside_its_rename():
+    owner = fresh()
+    level = "set skaidb.compatibility_level = 10;"
+    owner.cur.execute(level)
+    writer = Session(level + "begin; insert into tree values (1)")
+    equal((owner.run("begin; alter table tree rename to old"),
+           writer.run("insert into tree values (2)"), owner.run("commit"),
+           writer.run("commit; select count(*) from old")), (None, None, None, [(4,)]))
+
+
+@claim
+def a_missed_batch_is_not_written_through_the_old_name_of_a_parent():
+    owner, holder = fresh(), Session("select pg_advisory_lock(1)")
+    writer = Session("set skaidb.statement_atomicity = off")
+    equal(writer.run("insert into tree values (1), (2)"), None)
+    written = writer.blocked(
+        "insert into tree select 1 from pg_advisory_xact_lock_shared(1)", by=holder)
+    owner.cur.execute("set skaidb.ddl_wait = 0; begin; alter table tree rename to old;"
+                      "create table tree as table old; commit")
+    holder.cur.execute("select pg_advisory_unlock(1)")
+    check(written.result() in (None, "40001"), written.result())
+    equal(owner.run("select count(*) from old"), [(4,)])
+
+
+@claim
 def a_statement_on_a_parent_survives_the_change_of_a_later_child():
     owner, user = fresh(), Session()
     owner.cur.execute("insert into tree select 1 from generate_series(1, 500);"

@@ -8,6 +8,7 @@
 #include "cluster/dropped.h"
 #include "cluster/event_log.h"
 #include "cluster/object_ids.h"
+#include "cluster/parent_name.h"
 #include "cluster/row.h"
 #include "cluster/site.h"
 #include "storage/engine/prefetch.h"
@@ -277,19 +278,22 @@ misses_entry_table(const struct st_prop *p, const struct cl_cond *c)
 static enum cl_refusal
 check_schemas(const struct st_prop *p)
 {
+	const struct cl_catalog *snap = p->node->catalog.snap;
+
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		const struct cl_cond *c = &p->m->conds[i];
+		const bool is_name = cl_cond_is_name(c);
 		const struct cl_table *t;
 
 		if (c->kind != CL_COND_SCHEMA || cl_cond_marks_drop(c) ||
 		    cl_cond_is_site(c))
 			continue;
-		t = cl_catalog_table(
-		    p->node->catalog.snap, cl_key_table(c->key));
+		t = is_name ? cl_name_cond_table(snap, c)
+			    : cl_catalog_table(snap, cl_key_table(c->key));
 		if (!t)
-			return CL_REFUSE_DROPPED;
-		if (cl_schema_version(c) != t->version ||
-		    misses_entry_table(p, c) ||
+			return is_name ? CL_REFUSE_CATALOG : CL_REFUSE_DROPPED;
+		if ((!is_name && (cl_schema_version(c) != t->version ||
+				     misses_entry_table(p, c))) ||
 		    (t->version < st_group_schema(p->group, t->id) &&
 			!mutate("closed_by_apply")))
 			return CL_REFUSE_CATALOG;
@@ -763,7 +767,7 @@ st_prop_schemas(struct st_prop *p, cl_stamp *stamp)
 	for (uint32_t i = 0; i < p->m->n_conds; i++) {
 		const struct cl_cond *c = &p->m->conds[i];
 
-		if (c->kind == CL_COND_SCHEMA &&
+		if (c->kind == CL_COND_SCHEMA && !cl_cond_is_name(c) &&
 		    !(raise_schema(p, cl_key_table(c->key),
 			  cl_schema_version(c), stamp) &&
 			raise_schema(p, CL_TABLE_ENTRY_FENCE,

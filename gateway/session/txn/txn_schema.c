@@ -1,5 +1,6 @@
 #include "gateway/session/txn/txn_schema.h"
 #include "gateway/extension/package.h"
+#include "gateway/lock/parent_uses.h"
 
 #include "base/mutate.h"
 #include "expr/extension/extension.h"
@@ -317,8 +318,10 @@ gw_txn_schema_copy(struct gw_portal *p, bool *waited)
 	TRY(gw_portal_meet_parent_hold(p, &o->u.table));
 	all = sql_part_tables(p->arena, p->env.catalog, &o->u.table, &n);
 	for (uint32_t i = 0; i < n; i++)
-		if (!all[i]->partitioning.strategy)
+		if (!all[i]->partitioning.strategy) {
 			TRY(gw_view_may_refer(&p->stmt, p->arena, all[i]));
+			TRY(gw_parent_may_write(&p->stmt, p->arena, all[i]));
+		}
 	for (uint32_t i = 0; i < n; i++)
 		if (!all[i]->partitioning.strategy &&
 		    !mutate("copy_unregistered"))

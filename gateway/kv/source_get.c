@@ -6,6 +6,7 @@
 #include "base/metrics.h"
 #include "base/mutate.h"
 #include "base/order.h"
+#include "cluster/marks.h"
 #include "cluster/row.h"
 #include "expr/table.h"
 #include "gateway/kv/assumed_draw.h"
@@ -588,6 +589,17 @@ occupied_at(const struct gw_get *g)
 	return gw_has_level(s, CL_FEATURE_OCCUPANTS) ? lock->read : 0;
 }
 
+/* The read of a parent that only has to stay passes table locks, as its
+ * precondition does. So its intent names a table that never has a barrier. */
+static uint64_t
+intent_of(const struct gw_get *g)
+{
+	return g->what->lock.stays && !g->what->lock.strength
+		   ? cl_intent_pack((struct cl_intent){
+			 CL_TABLE_LOCKS, CL_ROW_SHARE_MODE, 0})
+		   : gw_table_intent(g->src->stmt, &g->what->read);
+}
+
 static void
 batch_send(struct gw_get *g, struct batch *b)
 {
@@ -604,8 +616,7 @@ batch_send(struct gw_get *g, struct batch *b)
 		if (g->since)
 			batch_since(g, b);
 		else
-			b->msg.intent =
-			    gw_table_intent(g->src->stmt, &g->what->read);
+			b->msg.intent = intent_of(g);
 		gw_source_call(
 		    g->src->stmt, b->peer, &b->call, CL_MSG_READ, &b->msg);
 		return;

@@ -24,6 +24,20 @@ gw_letter_replaces_child(
 	return false;
 }
 
+/* Its children are then partners. The letter omits the table itself if the
+ * transaction holds that already. */
+bool
+gw_letter_replaces_parent(
+    const struct gw_worker *w, const struct cl_users_get *m, uint32_t oid)
+{
+	const struct cl_table *t =
+	    cl_table_by_oid(gw_view_now(w->view, w), oid);
+
+	return t && gw_letter_replaces_child(w, m, oid) &&
+	       (gw_uses_wanted(m, oid) & GW_BREAKS_CURSORS ||
+		   gw_view_holder(w->view, w, w->world->arena, t->id));
+}
+
 bool
 gw_letter_spares_partner(const struct gw_worker *w,
     const struct cl_users_get *m, uint32_t oid, bool needs_rows, bool routes)

@@ -8,6 +8,9 @@
 /* Returns whether a table that refers to this one has GW_NEEDS_PARTNER. */
 bool gw_letter_replaces_child(
     const struct gw_worker *w, const struct cl_users_get *m, uint32_t oid);
+/* Returns whether the letter's change gives this referenced table a new id. */
+bool gw_letter_replaces_parent(
+    const struct gw_worker *w, const struct cl_users_get *m, uint32_t oid);
 /* Returns whether a writer of this table can reach the changed ones only
  * through a foreign key, and could go on after a restart. With `needs_rows` it
  * could not if they are replaced. With `routes` it could also go on if they are

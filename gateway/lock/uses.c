@@ -263,6 +263,8 @@ gw_uses_withdraw(struct gw_uses *u)
 			x->removal.first_portal = 0;
 		if (x->through.first_statement == u->statement)
 			x->through.first_portal = 0;
+		if (x->kept.first_statement == u->statement)
+			x->kept.first_portal = 0;
 		x->read.last_statement = x->write.last_statement = 0;
 		x->change.last_statement = x->load_statement = 0;
 		x->overtaken |= !x->read.first_portal && !x->write.first_portal;
@@ -334,6 +336,8 @@ gw_uses_back(struct gw_uses *u, uint32_t savepoint)
 			x->removal = (struct access){0};
 		if (x->through.savepoint >= savepoint)
 			x->through = (struct access){0};
+		if (x->kept.savepoint >= savepoint)
+			x->kept = (struct access){0};
 		if (x->lock.savepoint >= savepoint)
 			x->lock = (struct access){0};
 		if (x->search.savepoint >= savepoint)
@@ -426,6 +430,9 @@ static bool
 needs_partner(const struct gw_uses *u, const struct use *x,
     const struct cl_users_get *m, unsigned wanted)
 {
+	if (x->kept.first_portal &&
+	    gw_letter_replaces_parent(u->worker, m, x->oid))
+		return true;
 	return wanted & GW_NEEDS_PARTNER &&
 	       gw_level(u->worker) >= CL_FEATURE_KEY_HOLDS &&
 	       ((x->write.first_portal && needs_unread(u)) ||
@@ -539,6 +546,7 @@ stake_of(const struct gw_uses *u, const struct use *x,
 	if (u->passed_owner == m->pid && m->pid)
 		return GW_STAKE_STATEMENT;
 	return cursor || has_written || is_earlier(u, &x->through) ||
+		       is_earlier(u, &x->kept) ||
 		       (wanted & ~(writers | GW_HAS_CHANGED) &&
 			   is_earlier(u, &x->read))
 		   ? GW_STAKE_TRANSACTION
@@ -864,6 +872,29 @@ gw_uses_reach_write(const struct gw_stmt *s, struct arena *a,
 	    !mutate("passed_writer_ungated"))
 		passed = gates_passed(u);
 	return reach_passed(s, a, t, GW_TO_WRITE, removes_key, passed);
+}
+
+struct err *
+gw_uses_keep_key(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t)
+{
+	struct gw_uses *u = s->view ? s->view->uses : NULL;
+	uint32_t passed = 0;
+	struct use *x;
+
+	if (t->index)
+		t = cl_catalog_table(s->catalog, t->index->table);
+	if (!u || !t || cl_id_is_temp(t->id))
+		return NULL;
+	x = gw_use_of(u, cl_table_oid(t));
+	if (!x->kept.first_portal && gw_gates_any(u) &&
+	    u->session->restarts_at_gate(u->arg))
+		passed = gates_passed(u);
+	(void)gw_use_note(u, &x->kept);
+	if (!passed || gates_passed(u) >= passed)
+		return NULL;
+	x->kept = (struct access){0};
+	return restart_at_gate(u, a, t);
 }
 
 uint32_t

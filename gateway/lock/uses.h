@@ -75,6 +75,10 @@ struct err *gw_uses_reach_write(const struct gw_stmt *s, struct arena *a,
  * may return an error for the statement to restart after a wait there. */
 struct err *gw_uses_reach_read(
     const struct gw_stmt *s, struct arena *a, const struct cl_table *t);
+/* The same for a kept parent (txn/lock_only.h). Only a change that replaces the
+ * table waits for that use. */
+struct err *gw_uses_keep_key(
+    const struct gw_stmt *s, struct arena *a, const struct cl_table *t);
 /* A foreign key's check, or its action if `changes`, searches the table for
  * children. That conflicts with NOWAIT table locks even if it finds none. */
 void gw_uses_search(

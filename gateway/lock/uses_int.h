@@ -21,6 +21,7 @@ struct use {
 	struct access read, write, lock;
 	struct access change;  /* as `write`, but without mere row locks */
 	struct access removal; /* of referenced keys */
+	struct access kept;    /* gw_uses_keep_key */
 	/* Of a partition or a foreign key's child, by statements that would
 	 * lock or change its rows. */
 	struct access search, search_to_change;

@@ -1,7 +1,9 @@
 #include "gateway/txn/lock_only.h"
 
 #include "base/mutate.h"
+#include "cluster/catalog_link.h"
 #include "cluster/hierarchy.h"
+#include "cluster/oid.h"
 #include "gateway/kv/snapshot.h"
 #include "gateway/lock/uses.h"
 #include "gateway/worker/view.h"
@@ -40,19 +42,79 @@ is_lock_ev(void *result, const struct gw_row_change *c)
 						c->cond == GW_IF_PRESENT);
 }
 
+static bool
+is_kept_ev(void *result, const struct gw_row_change *c)
+{
+	return *(bool *)result =
+		   c->idle && c->cond == GW_IF_PRESENT && c->unlocked;
+}
+
+static bool
+all_are(struct gw_overlay_view v, uint32_t table,
+    bool (*test)(void *result, const struct gw_row_change *c))
+{
+	size_t first = gw_overlay_rank(v, table, STR_NONE);
+	size_t n = gw_overlay_count(v, table, STR_NONE, STR_NONE);
+	bool all = true;
+
+	if (n)
+		gw_overlay_walk(v, first, first + n, test, &all);
+	return all;
+}
+
+bool
+gw_lock_only_kept(struct gw_overlay_view v, uint32_t table)
+{
+	return all_are(v, table, is_kept_ev);
+}
+
+/* Whether no TRUNCATE or rewrite is giving the table another id. The removal of
+ * a key under that id would not meet the precondition. */
+static bool
+stays_in_place(const struct gw_stmt *s, const struct cl_table *t)
+{
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	const struct cl_object *o;
+
+	t = cl_catalog_table(now, t->index ? t->index->table : t->id);
+	if (!t || !s->view || !gw_has_level(s, CL_FEATURE_KEPT_PARENTS))
+		return false;
+	for (size_t at = 0;
+	     (o = cl_linked(now, CL_LINK_OID, cl_table_oid(t), &at));)
+		if (o->kind == CL_TABLE && o->id != t->id)
+			return mutate("kept_parent_passes_rewrite");
+	return true;
+}
+
 bool
 gw_lock_only(const struct gw_stmt *s, struct gw_overlay_view v,
     const struct gw_overlay_table *t)
 {
-	size_t first = gw_overlay_rank(v, t->t->id, STR_NONE);
-	size_t n = gw_overlay_count(v, t->t->id, STR_NONE, STR_NONE);
-	bool only =
-	    allows_locks(s, t->t) &&
-	    keeps_ancestors(t->t, t->held, gw_catalog_now(s->worker->catalog));
+	if (!keeps_ancestors(
+		t->t, t->held, gw_catalog_now(s->worker->catalog)) ||
+	    mutate("row_locks_unadopted"))
+		return false;
+	if (allows_locks(s, t->t))
+		return all_are(v, t->t->id, is_lock_ev);
+	return stays_in_place(s, t->t) && gw_lock_only_kept(v, t->t->id);
+}
 
-	if (only && n)
-		gw_overlay_walk(v, first, first + n, is_lock_ev, &only);
-	return only && !mutate("row_locks_unadopted");
+/* Returns the table's entry with its stored version, or NULL. */
+static const struct gw_overlay_table *
+current_entry(const struct gw_stmt *s, struct gw_overlay *o,
+    const struct cl_table *stored)
+{
+	struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	const struct gw_overlay_table *entry = gw_overlay_table(o, stored->id);
+
+	if (!entry)
+		return gw_overlay_add_table(o, stored, now);
+	if (entry->t->version == stored->version)
+		return entry;
+	if (!gw_lock_only(s, gw_overlay_now(o), entry))
+		return NULL;
+	gw_overlay_follow_table(entry, now);
+	return entry;
 }
 
 static bool
@@ -70,7 +132,7 @@ gw_lock_only_table(
 {
 	struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
 	const struct cl_table *stored = cl_catalog_table(now, t->id);
-	const struct gw_overlay_table *entry = gw_overlay_table(o, t->id);
+	const struct gw_overlay_table *entry;
 
 	if (!stored || s->atomic_locks || !allows_locks(s, t))
 		return NULL;
@@ -81,11 +143,26 @@ gw_lock_only_table(
 		(s->view->uses && gw_uses_can_restart(s->view->uses)) ||
 		!keeps_ancestors(t, s->catalog, now)))
 		return NULL;
-	if (entry && entry->t->version != stored->version) {
-		if (!gw_lock_only(s, gw_overlay_now(o), entry))
-			return NULL;
-		gw_overlay_follow_table(entry, now);
-	}
-	gw_uses_lock_rows(s, t);
-	return entry ? entry : gw_overlay_add_table(o, stored, now);
+	entry = current_entry(s, o, stored);
+	if (entry)
+		gw_uses_lock_rows(s, t);
+	return entry;
+}
+
+struct err *
+gw_lock_only_keep(const struct gw_stmt *s, struct arena *a,
+    struct gw_overlay *o, const struct cl_table *t,
+    const struct gw_overlay_table **out)
+{
+	const struct cl_catalog *now = gw_catalog_now(s->worker->catalog);
+	const struct cl_table *stored = cl_catalog_table(now, t->id);
+
+	*out = NULL;
+	if (!stored || !(allows_locks(s, t) || stays_in_place(s, t)) ||
+	    (stored->version != t->version &&
+		!keeps_ancestors(t, s->catalog, now)))
+		return NULL;
+	TRY(gw_uses_keep_key(s, a, t));
+	*out = current_entry(s, o, stored);
+	return NULL;
 }

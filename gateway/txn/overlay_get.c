@@ -285,14 +285,16 @@ gw_overlay_get_rows(struct sql_source *s, struct arena *a,
 	    .rows = rows,
 	    .found = found};
 	bool may_have = view.root || gw_series_has_chunks(os, what->table);
-	const struct gw_pinned *p;
+	const struct gw_pinned *p = NULL;
 
 	if (what->conflicts && os->src.stmt->ops->guesses)
 		return gw_guesses_reject(os->src.stmt->ops->guesses, a);
 	if (what->conflicts)
 		return gw_exclusion_get(
 		    os, a, what->table, keys, n, rows, found);
-	TRY(gw_overlay_admit(os, a, &what->read, &p));
+	/* A parent that only has to stay does not count as read. */
+	if (!what->lock.stays || what->lock.strength)
+		TRY(gw_overlay_admit(os, a, &what->read, &p));
 	if (what->reused == SQL_REUSED_SHADOWED)
 		return get_shadowed(&g, view, keys, n);
 	for (size_t i = 0; i < n; i++) {

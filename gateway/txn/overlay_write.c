@@ -746,6 +746,10 @@ parent_of(struct writing *wr, const struct cl_table *t,
 		TRY(gw_table_register_writer(
 		    s, wr->arena, t->index ? t->index->table : t->id, &waited));
 	*out = gw_overlay_table(wr->os->overlay, t->id);
+	/* Kept parents have not met the table's hold. */
+	if (*out && gw_has_level(s, CL_FEATURE_KEPT_PARENTS) &&
+	    gw_lock_only_kept(gw_overlay_now(wr->os->overlay), t->id))
+		*out = NULL;
 	if (*out && ((*out)->t->version > t->version ||
 			(t->index && (*out)->t->version == t->version)))
 		return NULL;
@@ -775,7 +779,11 @@ gw_overlay_stays(struct gw_overlay_source *os, struct arena *a,
 		(old->cond == GW_IF_PRESENT && (old->stamp || !c.stamp) &&
 		    (c.unlocked || !old->unlocked))))
 		return NULL;
-	if (!for_child || gw_has_level(os->src.stmt, CL_FEATURE_LOCK_RULES))
+	if (c.unlocked)
+		TRY(gw_lock_only_keep(
+		    os->src.stmt, a, os->overlay, t, &c.table));
+	else if (!for_child ||
+		 gw_has_level(os->src.stmt, CL_FEATURE_LOCK_RULES))
 		c.table = gw_lock_only_table(os->src.stmt, os->overlay, t);
 	if (!c.table)
 		TRY(parent_of(&wr, t, &c.table));

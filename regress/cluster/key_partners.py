@@ -362,6 +362,36 @@ def a_new_key_of_a_child_locks_the_parent_only_at_level_11():
 
 
 @claim
+def a_new_key_of_a_child_passes_locks_and_changes_of_its_parent():
+    move = "update child set id = id + 1"
+    for change, end in itertools.product(
+            ("lock other", "lock other in exclusive mode", "alter table other drop v",
+             "alter table other add w int", "alter table other rename to moved"),
+            ("commit", "rollback")):
+        owner = fresh()
+        mover = Session("begin;" + move)
+        owner.cur.execute("begin;" + change)
+        equal([mover.run(sql) for sql in ("commit", move, "begin;" + move)],
+              [None] * 3, change)
+        equal((owner.run(end), mover.run("commit; select id from child")),
+              (None, [(4,)]), change)
+
+
+@claim
+def a_new_key_of_a_child_and_a_rewrite_of_its_parent_wait_for_each_other():
+    move = "update child set id = id + 1"
+    for first in "select", "begin", "begin; alter table other add w int":
+        owner = fresh()
+        owner.cur.execute(first)
+        mover = Session("begin;" + move)
+        rewritten = owner.blocked(PARENT_REWRITE, by=mover)
+        equal((mover.run("commit"), rewritten.result()), (None, None), first)
+    moved = mover.blocked(move, by=owner)
+    equal((owner.run("commit"), moved.result(), owner.run("select id from child")),
+          (None, None, [(3,)]))
+
+
+@claim
 def a_new_key_of_a_child_needs_a_parent_that_its_transaction_has_left():
     owner = fresh()
     owner.cur.execute("alter table child drop constraint fk, add foreign key (other) "

@@ -5,6 +5,7 @@
 #include "cluster/leases.h"
 #include "cluster/oid.h"
 #include "gateway/lock/objlocks.h"
+#include "gateway/lock/overtaken.h"
 #include "gateway/lock/partner_uses.h"
 #include "gateway/lock/tablelock.h"
 #include "gateway/lock/uses_int.h"
@@ -60,6 +61,7 @@ gw_uses_open(struct gw_worker *w, struct arena *a, struct gw_ops *ops,
 void
 gw_uses_close(struct gw_uses *u)
 {
+	gw_overtaken_forget(u);
 	list_del(&u->link);
 }
 
@@ -298,6 +300,7 @@ gw_uses_discard(struct gw_uses *u)
 {
 	if (u->index)
 		arena_free(u->index_arena);
+	gw_overtaken_forget(u);
 	u->index = NULL;
 	u->n = u->savepoint = 0;
 	u->timed_out = false;
@@ -354,19 +357,14 @@ gw_uses_overtaken(const struct gw_stmt *s, uint32_t oid)
 	       gw_use_of(s->view->uses, oid)->overtaken;
 }
 
-static bool
-is_earlier(const struct gw_uses *u, const struct access *x)
-{
-	return x->first_portal && x->first_portal != u->portal;
-}
-
 bool
 gw_uses_earlier(const struct gw_stmt *s, uint32_t oid)
 {
 	struct gw_uses *u = s->view ? s->view->uses : NULL;
 	const struct use *x = u ? gw_use_of(u, oid) : NULL;
 
-	return x && (is_earlier(u, &x->read) || is_earlier(u, &x->write));
+	return x && (gw_use_is_earlier(u, &x->read) ||
+			gw_use_is_earlier(u, &x->write));
 }
 
 static bool
@@ -407,10 +405,10 @@ lasting_uses(const struct gw_uses *u, const struct use *x)
 	if (x->write.first_portal)
 		uses |=
 		    GW_HAS_WRITTEN | (x->without_key ? GW_WRITES_UNLOCKED : 0);
-	else if (is_earlier(u, &x->read) && !x->lock.first_portal)
+	else if (gw_use_is_earlier(u, &x->read) && !x->lock.first_portal)
 		uses |= GW_HAS_ONLY_READ;
 	/* A locking clause has found no row, or its cursor has fetched none. */
-	if (uses & GW_MAY_READ_AGAIN && is_earlier(u, &x->write) &&
+	if (uses & GW_MAY_READ_AGAIN && gw_use_is_earlier(u, &x->write) &&
 	    !x->has_rows)
 		uses |= GW_HAS_ONLY_READ;
 	if (!uses || !u->in_snapshot)
@@ -501,7 +499,7 @@ is_running_user(const struct gw_uses *u, const struct use *x,
 static bool
 loses_rows(const struct gw_uses *u, const struct use *x, unsigned wanted)
 {
-	return wanted & GW_TAKES_ROWS && is_earlier(u, &x->read);
+	return wanted & GW_TAKES_ROWS && gw_use_is_earlier(u, &x->read);
 }
 
 /* Whether a statement runs that needs none of the rows that the change takes.
@@ -530,7 +528,7 @@ stake_of(const struct gw_uses *u, const struct use *x,
 			   !(x->passed_idle && runs_without_lost_rows(u, m));
 	const unsigned writers = GW_HAS_WRITTEN | GW_IS_WRITING;
 	bool has_written =
-	    is_earlier(u, spares_locks(wanted) ? &x->change : &x->write);
+	    gw_use_is_earlier(u, spares_locks(wanted) ? &x->change : &x->write);
 
 	if (wanted & writers && (x->load_statement == u->statement ||
 				    (x->without_key && has_written)))
@@ -545,10 +543,10 @@ stake_of(const struct gw_uses *u, const struct use *x,
 		return GW_STAKE_FAILURE;
 	if (u->passed_owner == m->pid && m->pid)
 		return GW_STAKE_STATEMENT;
-	return cursor || has_written || is_earlier(u, &x->through) ||
-		       is_earlier(u, &x->kept) ||
+	return cursor || has_written || gw_use_is_earlier(u, &x->through) ||
+		       gw_use_is_earlier(u, &x->kept) ||
 		       (wanted & ~(writers | GW_HAS_CHANGED) &&
-			   is_earlier(u, &x->read))
+			   gw_use_is_earlier(u, &x->read))
 		   ? GW_STAKE_TRANSACTION
 		   : GW_STAKE_STATEMENT;
 }

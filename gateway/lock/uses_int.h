@@ -30,6 +30,9 @@ struct use {
 	struct access through;
 	uint32_t name;
 	uint64_t entered_statement; /* the last gw_parent_enter */
+	/* overtaken.c: the columns that one portal has read, and those of the
+	 * portals before it. */
+	uint64_t columns_portal, last_columns, columns;
 	uint64_t load_statement;   /* the last COPY */
 	uint64_t needed_statement; /* the last one that names it for its rows */
 	bool read_in_block, without_key, overtaken;
@@ -82,12 +85,24 @@ struct gw_uses {
 	const struct cl_lock_info *waits;
 	uint32_t n_waits;
 	uint64_t waits_since_us;
+
+	/* overtaken.c: the committed definitions at the last statement, and the
+	 * relations that have changed since an earlier one. All may be NULL. */
+	struct cl_catalog *committed;
+	struct gw_outdated *outdated;
+	struct arena *outdated_arena;
 };
 
 /* Adds the relation if it is new. The result is valid until the next call. */
 struct use *gw_use_of(struct gw_uses *u, uint32_t oid);
 /* Makes the running statement the first one of x if it has none. Returns x. */
 struct access *gw_use_note(const struct gw_uses *u, struct access *x);
+
+static inline bool
+gw_use_is_earlier(const struct gw_uses *u, const struct access *x)
+{
+	return x->first_portal && x->first_portal != u->portal;
+}
 
 static inline uint32_t
 pid_of(const struct gw_uses *u)

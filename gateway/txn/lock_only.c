@@ -35,11 +35,14 @@ keeps_ancestors(const struct cl_table *was, const struct cl_catalog *then,
 	return false;
 }
 
+/* A serializable commit also has conditions on the keys that it found absent.
+ */
 static bool
 is_lock_ev(void *result, const struct gw_row_change *c)
 {
 	return *(bool *)result = c->idle && (c->cond == GW_IF_STAMP ||
-						c->cond == GW_IF_PRESENT);
+						c->cond == GW_IF_PRESENT ||
+						!c->table->t->index);
 }
 
 static bool

@@ -76,6 +76,21 @@ leaves_shard(struct page *p, struct str key, struct str *end)
 	return false;
 }
 
+/* A page that begins a comparison concerns only the groups of its rows. */
+static void
+read_applied(struct kv *kv, struct page *p)
+{
+	const struct st_check *x = p->check;
+	bool *has_rows = NEW_N(x->arena, bool, x->placement->n_slots);
+
+	for (uint32_t i = 0; i < p->n; i++)
+		has_rows[p->rows[i].group] = true;
+	for (uint32_t i = 0; i < x->placement->n_slots; i++)
+		if (p->last.len ? x->wanted[i] : has_rows[i])
+			p->applied[i] = st_pull_read_applied(
+			    kv, x->arena, st_check_gid(x, i));
+}
+
 static void
 read_job(struct kv *kv, void *arg)
 {
@@ -110,10 +125,7 @@ read_job(struct kv *kv, void *arg)
 	}
 	kv_close(c);
 	p->reached = buf_view(&reached);
-	for (uint32_t i = 0; i < x->placement->n_slots; i++)
-		if (x->wanted[i])
-			p->applied[i] = st_pull_read_applied(
-			    kv, x->arena, st_check_gid(x, i));
+	read_applied(kv, p);
 }
 
 static struct page

@@ -5,7 +5,6 @@
 #include "cluster/shard_walk.h"
 #include "storage/engine/kv.h"
 #include "storage/raft/elect.h"
-#include "storage/repair/scrub.h"
 #include "storage/rows/counts.h"
 #include "storage/rows/slice.h"
 #include "storage/serving/adopted.h"
@@ -46,18 +45,40 @@ st_check_open(struct st_check *x, uint32_t table, const struct st_gid *only)
 	return any;
 }
 
+/* A table can have as many steps as groups, so this reads the few marks that
+ * exist, and does not look up that of each group. */
+static void
+leave_out_incomplete(struct st_check *x, struct kv *kv)
+{
+	struct kv_cur *c = kv_open(kv, KV_META);
+	struct st_gid gid = {.placement = x->placement->id};
+	struct buf first;
+	struct str k, v;
+
+	buf_init(&first, x->arena);
+	st_key_pass(&first, gid);
+	for (bool more = kv_seek(c, buf_view(&first), &k, &v); more;
+	     more = kv_next(c, &k, &v)) {
+		struct cur key = cur_of(k);
+
+		if (cur_u8(&key) != first.p[0] || !st_gid_get(&key, &gid) ||
+		    gid.placement != x->placement->id)
+			break;
+		if (gid.slot < x->placement->n_slots &&
+		    st_gid_eq(gid, st_check_gid(x, gid.slot)))
+			x->wanted[gid.slot] = false;
+	}
+	kv_close(c);
+}
+
 void
 st_check_begin(struct st_check *x, struct kv *kv)
 {
 	kv->inspects = !x->background;
 	x->rows = x->bytes = 0;
 	x->until_us = world_mono_us(x->node->world) + SLICE_US;
-	for (uint32_t i = 0; i < x->placement->n_slots; i++) {
-		x->wrong[i] = false;
-		if (x->wanted[i] &&
-		    st_scrub_is_incomplete(kv, x->arena, st_check_gid(x, i)))
-			x->wanted[i] = false;
-	}
+	memset(x->wrong, false, x->placement->n_slots);
+	leave_out_incomplete(x, kv);
 }
 
 bool

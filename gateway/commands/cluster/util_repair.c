@@ -15,6 +15,10 @@
 #define PATIENCE_US 5000000u /* with a node that does not answer */
 #define PROBE_US    1000000u
 #define LISTED_MAX  20u /* groups in the error's detail */
+/* The groups that a node compares at once, unless it has to recount them for
+ * that. An idle group must first elect a leader, and those share their flushes.
+ */
+#define COMPARED_AT_ONCE 16u
 
 #define I(name)                                                                \
 	{                                                                      \
@@ -248,7 +252,7 @@ static struct err *
 compare(struct repair *r)
 {
 	const struct gw_phase_def def = {.name = "comparing replicas",
-	    .per_node = 1,
+	    .per_node = r->recounts ? COMPARED_AT_ONCE : 1,
 	    .patience_us = GW_REPAIR_PATIENCE_US,
 	    .arg = r,
 	    .failed = gw_repair_skip_unreachable,

@@ -165,7 +165,7 @@ struct sql_plan {
 	bool settings_vary;    /* parameters may change while it runs */
 	uint32_t n_params;
 	struct sql_nested nested;
-	const struct sql_need *needs; /* as in sql_prepared */
+	const struct sql_need *needs;   /* as in sql_prepared */
 	const struct err *bad_constant; /* see sql_note_bad_constant; or NULL */
 	bool explain;
 	bool analyze;

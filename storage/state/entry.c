@@ -10,9 +10,9 @@
 #include "cluster/write_block.h"
 #include "storage/state/passed.h"
 
-#define LIST_MAX 65536u
+#define LIST_MAX     65536u
 #define HEADER_BYTES 34u /* up to the stamp's end */
-#define PARALLEL 1u /* begins the last section of a prepare */
+#define PARALLEL     1u  /* begins the last section of a prepare */
 
 void
 st_outcome_put(struct buf *b, uint8_t outcome, struct str reply)

@@ -37,7 +37,7 @@ struct ex_reach {
 	struct arena *arena;
 	const struct cl_catalog *catalog;
 	enum subject subject;
-	uint32_t only; /* for ONE_ROUTINE */
+	uint32_t only;        /* for ONE_ROUTINE */
 	uint32_t versions[2]; /* for VERSION_RIVALS */
 	struct map *objects, *words;
 	struct vertex *work[DIRECTIONS]; /* marked, but not yet followed */

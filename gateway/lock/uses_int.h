@@ -30,9 +30,6 @@ struct use {
 	struct access through;
 	uint32_t name;
 	uint64_t entered_statement; /* the last gw_parent_enter */
-	/* overtaken.c: the columns that one portal has read, and those of the
-	 * portals before it. */
-	uint64_t columns_portal, last_columns, columns;
 	uint64_t load_statement;   /* the last COPY */
 	uint64_t needed_statement; /* the last one that names it for its rows */
 	bool read_in_block, without_key, overtaken;
@@ -87,7 +84,7 @@ struct gw_uses {
 	uint64_t waits_since_us;
 
 	/* overtaken.c: the committed definitions at the last statement, and the
-	 * relations that have changed since an earlier one. All may be NULL. */
+	 * relations that have lost their names since then. All may be NULL. */
 	struct cl_catalog *committed;
 	struct gw_outdated *outdated;
 	struct arena *outdated_arena;

@@ -526,7 +526,7 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
 {
 	struct gw_session *s = p->session;
 	unsigned of_statement = intent_of_statement(s, p->st, p);
-	bool added = false, may_reuse;
+	bool added = false;
 	struct err *e;
 
 	p->run->at_gates = !p->run->opened;
@@ -536,9 +536,7 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
 	gw_uses_enter(s->relations,
 	    (s->nesting.portal ? s->nesting.portal : p)->run->number,
 	    is_in_snapshot(s), of_statement);
-	may_reuse =
-	    (s->txn != GW_TXN_IDLE || s->nesting.routine) && reads_strictly(s);
-	if (may_reuse)
+	if (is_in_snapshot(s) && reads_strictly(s))
 		TRY(gw_overtaken_check(s->relations, p->arena, c, needs));
 	for (const struct sql_need *n = needs; n; n = n->next) {
 		unsigned to = intent_of(n, of_statement);
@@ -547,8 +545,6 @@ gw_portal_use(struct gw_portal *p, const struct cl_catalog *c,
 		if (n->privileges == CL_INSERT)
 			to |= GW_TO_ONLY_INSERT;
 		added |= oid && gw_uses_add(s->relations, oid, to);
-		if (oid && may_reuse)
-			gw_overtaken_note(s->relations, oid, n);
 	}
 	*outdated = added && is_outdated(s, c);
 	if (map_count(s->portals) &&

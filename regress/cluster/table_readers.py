@@ -111,19 +111,14 @@ def a_single_query_waits_only_for_a_change_that_takes_rows():
 
 
 @claim
-def a_block_that_has_passed_a_change_never_uses_two_definitions():
-    rewrite = "alter table t add w float default random()"
+def a_snapshot_that_has_passed_a_swap_does_not_write_the_new_table():
     swap = ("create table n (like t); alter table t rename to old;"
             "alter table n rename to t")
     for change, read, result in (
-            (swap, "select id from t", "40001"), (rewrite, "table t", "40001"),
-            (rewrite, "select to_json(t) from t", "40001"),
-            (rewrite, "select id, v from t", None),
-            (rewrite, "savepoint s; table t; rollback to s", None),
-            ("alter table t alter v type text", "select v from t", "40001"),
-            ("alter table t alter v type text", "select id from t", None),
-            (rewrite + "; alter table t enable row level security",
-             "select id from t", "40001")):
+            (swap, "select id from t", "40001"),
+            (swap, "savepoint s; table t; rollback to s", None),
+            ("alter table t add w float default random()", "table t", None),
+            ("alter table t alter v type text", "select v from t", None)):
         for end in "commit", "rollback":
             owner, user = fresh(), Session(SNAPSHOT)
             owner.cur.execute("begin;" + change)
@@ -131,20 +126,6 @@ def a_block_that_has_passed_a_change_never_uses_two_definitions():
             written = user.blocked("insert into t (id) values (2)", by=owner)
             equal((owner.run(end), written.result()),
                   (None, result if end == "commit" else None), (change, read))
-
-
-@claim
-def a_block_that_has_read_beside_a_copy_never_uses_two_definitions():
-    owner, holder = fresh(), Session("select pg_advisory_lock(1)")
-    owner.cur.execute("""create function held(n int) returns text language plpgsql
-        immutable as 'begin perform pg_advisory_xact_lock(1); return n; end'""")
-    changed = owner.blocked("alter table t alter v type text using held(v)", by=holder)
-    user = Session("begin; table t")
-    holder.cur.execute("select pg_advisory_unlock(1)")
-    # The write passes if it comes before the end of the copy.
-    found = user.run("select pg_sleep(0.5); insert into t values (2); table t")
-    equal(found in ("40001", [(1, 0), (2, None)]), True, found)
-    equal((user.run("commit"), changed.result()), (None, None))
 
 
 @claim

@@ -25,7 +25,6 @@ struct sql_need {
 	/* If set, the need is of this system relation instead. */
 	const struct sql_virtual *system;
 	bool xmin; /* the statement names that system column */
-	bool star; /* it reads `*` or the whole row */
 };
 
 /* A need of the relation without privileges so far. */

@@ -406,16 +406,6 @@ row_field(struct sql_bind *b, const struct found *f, uint32_t i, bool named,
 	return e;
 }
 
-static void
-note_star(const struct sql_item *it)
-{
-	if (it->rel && it->rel->need)
-		it->rel->need->star = true;
-	for (uint32_t i = 0; i < it->n_cols; i++)
-		if (it->cols[i].rel && it->cols[i].rel->need)
-			it->cols[i].rel->need->star = true;
-}
-
 static struct err *
 whole_row(
     struct sql_ectx *c, const struct found *f, int position, struct expr **out)
@@ -430,7 +420,6 @@ whole_row(
 	uint32_t type = row_type_of(b, it, n);
 
 	sql_trace_column(b, position, q, it, NULL);
-	note_star(it);
 	for (uint32_t i = 0; i < n; i++) {
 		fields[i] = row_field(b, f, i, type != EX_RECORD, position);
 		names[i] = it->cols[i].name;
@@ -739,7 +728,6 @@ struct outs {
 static struct err *
 star_item(struct sql_ectx *c, struct found f, int position, struct outs to)
 {
-	note_star(f.item);
 	for (uint32_t i = 0; i < f.item->n_cols; i++) {
 		struct sql_out o = {
 		    .name = f.item->cols[i].name, .position = position};

@@ -56,10 +56,12 @@ def without_a_child_no_server_runs_a_library():
         usual = [resource.prlimit(s.pid, resource.RLIMIT_NOFILE, (3, limits[1]))
                  for s in servers]
         states = [state_of(cursor, sql) for sql in calls]
+        # A node may still be working on a failed query, and then starts a child.
+        children = {s.name: s.children() for s in servers if s.children()}
         for server, limit in zip(servers, usual):
             resource.prlimit(server.pid, resource.RLIMIT_NOFILE, limit)
         equal(states, ["53200"] * len(calls))
-        check(not any(s.children() for s in servers))
+        equal(children, {})
         equal([state_of(cursor, sql) for sql in calls], [None] * len(calls))
 
 

@@ -3,6 +3,7 @@
 one Raft group, and checks that saving requests changes no error and no wait."""
 import http.client
 import itertools
+import os
 from concurrent.futures import ThreadPoolExecutor
 
 from lib import Cluster, free_ports, main
@@ -31,6 +32,8 @@ BILL = "insert into bill values ({n}, {n}, 2)"
 def before():
     global cluster, http_port
     if cluster is None:
+        # Other workers would poll for letters, and get a varying number with each poll.
+        os.environ["SKAIDB_THREADS"] = "1"
         http_port = free_ports()
         cluster = Cluster(nodes=1, gateways=1, groups=1,
                           options=("--http-port", str(http_port)))
@@ -52,7 +55,7 @@ def counters():
             metric(http_port + 1, "skaidb_node_entries_total"))
 
 
-def costs(requests, entries, *statements, setup=(), or_fewer=False):
+def costs(requests, entries, *statements, setup=()):
     """Background work can only add to the counters, so the least of several
     runs counts. {n} is a new number in each run. With `requests` None, only
     the entries are compared."""
@@ -69,7 +72,7 @@ def costs(requests, entries, *statements, setup=(), or_fewer=False):
             cur.execute(sql.format(n=n))
         seen.append([x - y for x, y in zip(counters(), was)])
         least = [min(column) for column in zip(*seen)]
-        if requests is None or (or_fewer and least[0] < requests):
+        if requests is None:
             least[0] = requests
         if least == [requests, entries]:
             break
@@ -174,15 +177,15 @@ def a_change_of_a_new_table_is_one_entry():
 
 @claim
 def a_change_without_users_sends_no_letter_to_find_them():
-    """Five requests lock and unlock, and two change the catalog. Letters close a
-    gate, open it and announce the commit. Both workers poll for the two changes,
-    and only the other one for the three letters. An exclusive change also keeps a
-    gate for new blocks, and closes another one at COMMIT."""
-    costs(17, 2, "begin", "create trigger k before update on e{n} for each row"
+    """Four requests lock and unlock, two change the catalog, and two poll for those
+    changes. Letters close a gate, open it and announce the commit. An exclusive change
+    also sets a barrier, and closes and opens two more gates: one for new blocks, and
+    one at COMMIT."""
+    costs(11, 2, "begin", "create trigger k before update on e{n} for each row"
           " execute function suppress_redundant_updates_trigger()", "commit",
-          setup=EMPTY, or_fewer=True)
-    costs(22, 2, "begin", "alter table e{n} alter v set default 1", "commit",
-          setup=EMPTY, or_fewer=True)
+          setup=EMPTY)
+    costs(16, 2, "begin", "alter table e{n} alter v set default 1", "commit",
+          setup=EMPTY)
 
 
 @claim

@@ -977,11 +977,25 @@ gw_gates_await(struct gw_uses *u, struct gw_stmt *s, struct arena *a,
 	return gw_lock_wait_explain(&logged, e);
 }
 
+/* A statement also restarts for a change that would have to wait for it, but
+ * whose gate stops nobody. It must then pause, or it would spin until that gate
+ * opens, and keep the worker from opening it. */
 struct err *
 gw_gates_await_partition(
     struct gw_uses *u, struct gw_stmt *s, struct arena *a, uint32_t oid)
 {
-	return gw_gates_await(u, s, a, oid, intent_at_partition(u));
+	if (gate_before(u, oid, intent_at_partition(u)))
+		return gw_gates_await(u, s, a, oid, intent_at_partition(u));
+	LIST_FOREACH(at, &u->worker->uses->gates)
+	{
+		const struct gate *g = LIST_ENTRY(at, struct gate, link);
+
+		if (!g->lasting && g->letter.pid != pid_of(u) &&
+		    gw_uses_wanted(&g->letter, oid))
+			return wait_at_gate(
+			    s, a, g, false, gw_lock_timeout_at(s));
+	}
+	return NULL;
 }
 
 /* ---- letters ---- */

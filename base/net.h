@@ -16,8 +16,10 @@
 /* A sender that sees net_backlog above this waits for `drained`. */
 #define NET_BACKLOG_HIGH (4u << 20)
 
-/* Connecting, with any TLS handshake, fails after this time. */
-#define NET_CONNECT_US 5000000u
+/* Connecting, with any TLS handshake, fails after this time. It doubles, up to
+ * the maximum, for an address whose handshakes take too long. */
+#define NET_CONNECT_US     5000000u
+#define NET_CONNECT_MAX_US (8 * NET_CONNECT_US)
 
 struct net_events {
 	void (*opened)(void *owner);                  /* connect only */

@@ -61,6 +61,7 @@ struct net_conn {
 	struct addrs found;
 	int next_addr;
 	int fd; /* being connected or peeked at, or -1 */
+	uint64_t dialled_us;
 	struct event *connect_ev;
 	struct timer limit; /* once it is open, for check_trust_ev */
 	const char *why;
@@ -456,12 +457,20 @@ opened(struct net_conn *c)
 }
 
 static void
+note_handshake_time(const struct net_conn *c)
+{
+	if (!c->accepted)
+		net_tls_took(c->peer, world_mono_us(c->world) - c->dialled_us);
+}
+
+static void
 secured(void *arg)
 {
 	struct net_conn *c = TAKE(struct net_conn, arg, CONN_MAGIC);
 	enum net_refusal kind;
 
 	if (c->sock.input == SOCK_OK) {
+		note_handshake_time(c);
 		opened(c);
 		return;
 	}
@@ -485,10 +494,12 @@ limit_ev(void *arg)
 {
 	struct net_conn *c = TAKE(struct net_conn, arg, CONN_MAGIC);
 
-	if (c->sock.handshaking)
+	if (c->sock.handshaking) {
+		note_handshake_time(c);
 		refused(c, NET_TLS_FAILED, "timed out");
-	else
+	} else {
 		lost(c, "connect timed out");
+	}
 }
 
 /* ---- accepting ---- */
@@ -564,7 +575,7 @@ real_net_accept(struct world *w, int fd, struct net_security security)
 	} else {
 		peek_later(c, NULL);
 		timer_set(c->world, &c->limit,
-		    world_mono_us(c->world) + NET_CONNECT_US, limit_ev, c);
+		    world_mono_us(c->world) + NET_CONNECT_MAX_US, limit_ev, c);
 	}
 	return c;
 }
@@ -655,6 +666,8 @@ connected(struct net_conn *c)
 		lost(c, why);
 		return;
 	}
+	timer_set(c->world, &c->limit,
+	    c->dialled_us + net_tls_limit_us(c->peer), limit_ev, c);
 	sock_start_tls(&c->sock, c->tls, host, HANDSHAKE_BYTES);
 	if (c->ev->securing)
 		c->ev->securing(c->owner);
@@ -755,7 +768,8 @@ real_net_connect(struct world *w, struct arena *a, const char *addr,
 	} else {
 		c->lookup = addr_lookup(w, addr, looked_up, c);
 	}
-	timer_set(w, &c->limit, world_mono_us(w) + NET_CONNECT_US, limit_ev, c);
+	c->dialled_us = world_mono_us(w);
+	timer_set(w, &c->limit, c->dialled_us + NET_CONNECT_US, limit_ev, c);
 	*out = c;
 	return NULL;
 }

@@ -1,11 +1,13 @@
-/* TLS on frame connections: recognizing what a peer speaks, and explaining a
- * refusal in the log.  net_real.c has the states. */
+/* TLS on frame connections: recognizing what a peer speaks, timing its
+ * handshake, and explaining a refusal in the log.  net_real.c has the states.
+ */
 #include <openssl/err.h>
 #include <stdatomic.h>
 #include <xxhash.h>
 
 #include "base/log.h"
 #include "base/metrics.h"
+#include "base/order.h"
 #include "base/real_int.h"
 #include "base/tls_int.h"
 
@@ -146,4 +148,34 @@ net_tls_refused(struct world *w, const char *peer, bool accepted,
 		    accepted ? "from" : "to", peer, texts[kind].why,
 		    detail ? ": " : "", detail ? detail : "", texts[kind].hint);
 	return texts[kind].why;
+}
+
+/* ---- the time for a handshake ---- */
+
+/* Handshakes that time out and are repeated keep a slow machine too busy to
+ * complete any. So the limit is twice the time of the last one. It starts low,
+ * because a link that drops large packets must soon get a detour. Addresses
+ * with the same hash share a limit. */
+#define PACES 256u
+
+static _Atomic uint64_t last_took_us[PACES];
+
+static _Atomic uint64_t *
+pace_of(const char *peer)
+{
+	return &last_took_us[XXH3_64bits(peer, strlen(peer)) % PACES];
+}
+
+uint64_t
+net_tls_limit_us(const char *peer)
+{
+	uint64_t us = 2 * atomic_load(pace_of(peer));
+
+	return u64_min(u64_max(us, NET_CONNECT_US), NET_CONNECT_MAX_US);
+}
+
+void
+net_tls_took(const char *peer, uint64_t took_us)
+{
+	atomic_store(pace_of(peer), took_us);
 }

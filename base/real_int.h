@@ -211,6 +211,12 @@ enum net_refusal net_tls_diagnose(const struct sock *s);
 const char *net_tls_refused(struct world *w, const char *peer, bool accepted,
     enum net_refusal kind, const char *detail);
 
+/* Any thread: the time that the next attempt to connect to `peer` gets. */
+uint64_t net_tls_limit_us(const char *peer);
+/* Any thread: an attempt has completed its handshake, or has timed out in it,
+ * after `took_us`. */
+void net_tls_took(const char *peer, uint64_t took_us);
+
 /* ---- frames (net_real.c) ---- */
 
 /* Frames handed over before other sockets get their turn. */

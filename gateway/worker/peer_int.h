@@ -57,6 +57,8 @@ struct gw_link {
 	uint64_t down_us;    /* of the first of them */
 	uint64_t failed_us;  /* of the last */
 	uint64_t dialled_us; /* when the last attempt to connect began */
+	/* Until then, a silent greeting does not end the attempt. */
+	uint64_t patient_until_us;
 	struct timer timer;
 	uint8_t nonce[CL_NONCE];
 	uint64_t next_request;

@@ -166,7 +166,8 @@ link_count_failure(struct gw_link *l)
 }
 
 /* The requests go elsewhere, but a TLS handshake continues until the
- * connection's own limit. */
+ * connection's own limit. A node that was slow in it gets twice that time for
+ * the greeting, because a new attempt would cost it another handshake. */
 static void
 link_check_greeting(struct gw_link *l)
 {
@@ -177,7 +178,8 @@ link_check_greeting(struct gw_link *l)
 		link_timer_in(l, may - silent);
 		return;
 	}
-	if (l->securing) {
+	if (l->securing ||
+	    world_mono_us(l->peer->all->world) < l->patient_until_us) {
 		link_count_failure(l);
 		link_expect(l, may);
 		(void)snprintf(l->why, sizeof l->why, "does not answer");
@@ -221,6 +223,7 @@ link_down(struct gw_link *l, enum gw_link_state to, const char *why)
 	l->conn = NULL;
 	l->ping_request = 0;
 	l->suspected = l->owes = l->securing = false;
+	l->patient_until_us = 0;
 	timer_clear(w, &l->timer);
 	link_move(l, to);
 	if (conn)
@@ -427,8 +430,12 @@ link_opened_ev(void *owner)
 {
 	struct gw_link *l = TAKE(struct gw_link, owner, GW_LINK_MAGIC);
 
-	if (l->securing)
+	if (l->securing) {
+		uint64_t now = world_mono_us(l->peer->all->world);
+
+		l->patient_until_us = now + 2 * (now - l->dialled_us);
 		link_expect(l, l->peer->all->conf.greet_us);
+	}
 	l->securing = false;
 	if (l->dial.state == CL_DIAL_THROUGH)
 		link_greet(l);

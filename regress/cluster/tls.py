@@ -338,9 +338,9 @@ class SlowHandshakes(socketserver.ThreadingTCPServer):
     def finish_request(self, caller, _):
         try:
             hello = caller.recv(65536)
-            if select.select([caller], [], [], self.seconds)[0]:
-                return  # the caller has given up
             with socket.create_connection(("127.0.0.1", self.target)) as node:
+                if select.select([caller, node], [], [], self.seconds)[0]:
+                    return  # one of them has given up
                 node.sendall(hello)
                 other = {caller: node, node: caller}
                 for s in other:
@@ -357,8 +357,9 @@ class SlowHandshakes(socketserver.ThreadingTCPServer):
 
 @claim
 def a_handshake_may_outlast_the_request_that_began_it():
-    """A heartbeat waits for 0.5 s, and a gateway's request for 1.5 s."""
-    with SlowHandshakes(2) as proxy:
+    """A heartbeat waits for 0.5 s, a gateway's request for 1.5 s, and the first
+    attempt to connect for 5 s."""
+    with SlowHandshakes(7) as proxy:
         first = lone_node("first", proxy.options)
         seed = proxy.options["--advertise"]
         second = start("second", first.argv, {

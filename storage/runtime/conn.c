@@ -14,7 +14,8 @@
 #include "storage/runtime/peer.h"
 
 #define CONN_MAGIC   0x5354434eu
-#define HELLO_MAX_US 10000000u /* from accept to the end of the handshake */
+/* From accept to the end of the handshake, which follows that of TLS. */
+#define HELLO_MAX_US (NET_CONNECT_MAX_US + 20000000u)
 /* Unsent answers above which no more requests are read. */
 #define BACKLOG_MAX (16u << 20)
 /* Installations have sized storage.connections_max for gateways with this many

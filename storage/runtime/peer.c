@@ -17,8 +17,6 @@
 /* A detour takes more round trips to open than a heartbeat waits for. */
 #define DETOUR_US 2000000u
 #define RENEW_US  5000000u
-/* From the start of TLS to READY. */
-#define SECURED_US (2 * NET_CONNECT_US)
 /* The pause after repeated refusals doubles, up to 1.6 s. */
 #define REFUSED_US        100000u
 #define REFUSED_DOUBLINGS 4u
@@ -76,6 +74,7 @@ struct peer {
 	struct cl_dial dial;
 	uint64_t dial_until_us; /* the timeout of the attempt */
 	bool securing;          /* the attempt has begun TLS */
+	uint64_t securing_us;   /* and when */
 	uint32_t refusals;      /* since the connection was last open */
 	uint64_t next_dial_us;
 	struct cond changed;
@@ -189,21 +188,28 @@ greet(struct peer *p)
 }
 
 /* The attempt now outlasts the calls that wait for it. Otherwise no handshake
- * could take longer than a heartbeat waits. */
+ * could take longer than a heartbeat waits. The connection has its own limit.
+ */
 static void
 securing_ev(void *owner)
 {
 	struct peer *p = TAKE(struct peer, owner, PEER_MAGIC);
 
 	p->securing = true;
-	p->dial_until_us = world_mono_us(p->node->world) + SECURED_US;
+	p->securing_us = world_mono_us(p->node->world);
+	p->dial_until_us = WORLD_FOREVER;
 }
 
 static void
 opened_ev(void *owner)
 {
 	struct peer *p = TAKE(struct peer, owner, PEER_MAGIC);
+	uint64_t now = world_mono_us(p->node->world);
 
+	/* A node that was slow in TLS is slow in the greeting too. */
+	if (p->securing)
+		p->dial_until_us =
+		    now + 2 * NET_CONNECT_US + 2 * (now - p->securing_us);
 	if (p->dial.state == CL_DIAL_THROUGH)
 		greet(p);
 	else

@@ -10,6 +10,7 @@ import sys
 import tempfile
 import urllib.error
 import urllib.request
+from contextlib import suppress
 from unittest import mock
 
 from lib import (Cluster, Process, Workload, ask, free_ports, long_claim,
@@ -138,9 +139,7 @@ def a_disk_without_a_byte_left_loses_nothing():
         wait_for(lambda: load.codes(), 60, "writes are refused")
         load.wait_more(50)
         disk.give_back()
-        # It may have ended rather than guess what is on the disk.
-        if not c.nodes[1].alive():
-            c.nodes[1].start()
+        check(c.nodes[1].alive(), "the node ended")
         load.wait_all_writers()
         load.stop()
         load.verify()
@@ -280,6 +279,30 @@ def every_way_of_deleting_frees_a_full_disk():
             equal((way, state(s.port, way)), (way, None))
             takes_writes(s.port, [s.process])
         equal(ask(s.port, "select count(*) from kept"), [(len(WAYS) + 1,)])
+
+
+@claim
+def a_compaction_waits_when_others_take_the_last_bytes():
+    def exhausted():
+        check(s.process.alive(), "the server ended")
+        with open(disk.ballast, "ab", buffering=0) as f, suppress(OSError):
+            while f.write(bytes(1 << 20)):
+                pass
+        with open(s.process.log) as f:
+            return "event=disk_exhausted" in f.read()
+
+    with Disk(300) as disk, Embedded(disk) as s:
+        fill_up(disk, s.port)
+        stays_full(disk, [s.process])
+        equal(state(s.port, "delete from big where id % 40 = 0"), None)
+        rows = ask(s.port, "select count(*) from big")
+        wait_for(exhausted, 60, "a write of the engine finds no space")
+        equal(ask(s.port, "select count(*) from kept"), [(1,)])
+        equal(state(s.port, "insert into kept values (2)"), "53100")
+        disk.give_back()
+        equal(ask(s.port, "select count(*) from big"), rows)
+        wait_for(lambda: state(s.port, WAYS[0]) is None, 60, "the table is dropped")
+        takes_writes(s.port, [s.process])
 
 
 @claim

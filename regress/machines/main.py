@@ -106,7 +106,7 @@ def survive_a_full_disk(file_system):
     with banking(file_system) as (c, bank):
         bank.expected |= {"53100"}
         guest = random.choice(c.guests)
-        seen = len(guest.log())
+        seen, starts = len(guest.log()), count_starts(guest)
         # The reserve of a file system is open to root, so this leaves nothing.
         guest.shell(f"""cd {DATA}
             for size in 64M 1M 4K; do
@@ -116,9 +116,9 @@ def survive_a_full_disk(file_system):
         wait_for(lambda: any("event=disk_full" in x for x in guest.log()[seen:]), 300,
                  "the node reports its full disk", 0.5)
         bank.wait_more()
-        # The node may have exited. Then systemd starts it until it has room.
         guest.shell(f"rm {DATA}/filler.*")
         recover(c, bank)
+        equal(count_starts(guest), starts, "the node's starts")
 
 
 @contextlib.contextmanager

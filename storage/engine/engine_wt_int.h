@@ -126,6 +126,14 @@ void st_wt_checkpointer_stop(struct st_wt_checkpointer *c);
  * and Snappy, as far as these are loaded. It may be called again. */
 void st_wt_protect_allocations(void);
 
+/* ---- engine_wt_writes.c ---- */
+
+/* These replace WiredTiger's calls, and wait while the disk is full. */
+ssize_t st_wt_patient_pwrite(
+    int fd, const void *from, size_t bytes, off_t offset);
+int st_wt_patient_open(const char *path, int flags, ...);
+int st_wt_patient_rename(const char *from, const char *to);
+
 /* ---- engine_wt_plain.c ---- */
 
 /* Set during a commit whose log record is to stay uncompressed. */

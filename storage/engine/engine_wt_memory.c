@@ -4,8 +4,8 @@
  * WiredTiger has no hook for its allocator. So this replaces entries in the
  * libraries' global offset tables, which covers all threads, and leaves the
  * allocations of other libraries free to fail. The same tables let
- * engine_wt_readers.c time the reads of pages, and engine_wt_plain.c skip a
- * compression. */
+ * engine_wt_readers.c time the reads of pages, engine_wt_writes.c wait for disk
+ * space, and engine_wt_plain.c skip a compression. */
 #include <dirent.h>
 #include <errno.h>
 #include <link.h>
@@ -122,34 +122,53 @@ patient_opendir(const char *path)
 
 typedef void function(void);
 
+struct redirection {
+	const char *name;
+	function *fn;
+};
+
+static const struct redirection file_calls[] = {
+    {"pread", (function *)st_wt_timed_pread},
+    {"pread64", (function *)st_wt_timed_pread},
+    {"pwrite", (function *)st_wt_patient_pwrite},
+    {"pwrite64", (function *)st_wt_patient_pwrite},
+    {"open", (function *)st_wt_patient_open},
+    {"open64", (function *)st_wt_patient_open},
+    {"rename", (function *)st_wt_patient_rename},
+    {NULL, NULL},
+};
+
+static const struct redirection allocations[] = {
+    {"malloc", (function *)patient_malloc},
+    {"calloc", (function *)patient_calloc},
+    {"realloc", (function *)patient_realloc},
+    {"posix_memalign", (function *)patient_memalign},
+    {"_Znwm", (function *)patient_new},
+    {"_Znam", (function *)patient_new},
+    {"opendir", (function *)patient_opendir},
+    {"pthread_create", (function *)memory_start_thread},
+    {NULL, NULL},
+};
+
+static function *
+find_redirection(const struct redirection *r, const char *name)
+{
+	while (r->name && strcmp(name, r->name) != 0)
+		r++;
+	return r->fn;
+}
+
 static function *
 replacement(const char *name, bool has_snappy)
 {
-	static const struct {
-		const char *name;
-		function *fn;
-	} all[] = {
-	    {"malloc", (function *)patient_malloc},
-	    {"calloc", (function *)patient_calloc},
-	    {"realloc", (function *)patient_realloc},
-	    {"posix_memalign", (function *)patient_memalign},
-	    {"_Znwm", (function *)patient_new},
-	    {"_Znam", (function *)patient_new},
-	    {"opendir", (function *)patient_opendir},
-	    {"pthread_create", (function *)memory_start_thread},
-	};
+	function *fn = find_redirection(file_calls, name);
 
-	if (strcmp(name, "pread") == 0 || strcmp(name, "pread64") == 0)
-		return (function *)st_wt_timed_pread;
 	if (has_snappy && strcmp(name, "snappy_compress") == 0)
 		return (function *)st_wt_compress;
 	/* A sanitizer's malloc does not return from a failure. */
-	if (WITH_ASAN || WITH_TSAN)
-		return NULL;
-	for (size_t i = 0; i < sizeof all / sizeof *all; i++)
-		if (strcmp(name, all[i].name) == 0)
-			return all[i].fn;
-	return NULL;
+	if (fn || WITH_ASAN || WITH_TSAN)
+		return fn;
+	return find_redirection(allocations, name);
 }
 
 /* ---- the tables ---- */

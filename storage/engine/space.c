@@ -39,7 +39,8 @@ struct st_space {
 	struct st_space_limits limits;
 	uint64_t disk_size, unused;
 	enum engine_room room;
-	bool has_spare;
+	_Atomic bool has_spare;
+	_Atomic bool ran_out; /* since the disk last had room */
 	bool cannot_spare; /* the file system does not preallocate */
 	struct timer timer;
 
@@ -60,6 +61,9 @@ struct st_space {
 	_Atomic bool freed, done, stopping, disturbed;
 	_Atomic uint64_t reusable;
 };
+
+/* A node has one engine, whose system calls carry no reference to it. */
+static struct st_space *_Atomic running;
 
 uint64_t
 engine_wt_reserve(const struct engine_config *conf, uint64_t total)
@@ -147,16 +151,37 @@ spare_make(struct st_space *s)
 		(void)unlink(s->spare_path);
 }
 
+/* Any thread. Returns false if there is no spare file. */
+static bool
+spare_release(struct st_space *s, uint64_t unused)
+{
+	if (!atomic_exchange(&s->has_spare, false))
+		return false;
+	(void)unlink(s->spare_path);
+	LOG(NULL, LOG_WARN, "engine", "spare_released",
+	    "free=%" PRIu64 " dir=%s", unused, s->conf->dir);
+	return true;
+}
+
 static void
 spare_release_below(struct st_space *s, uint64_t bytes)
 {
-	if (!s->has_spare || s->unused >= bytes)
-		return;
-	s->has_spare = false;
-	(void)unlink(s->spare_path);
-	LOG(s->world, LOG_WARN, "engine", "spare_released",
-	    "free=%" PRIu64 " dir=%s", s->unused, s->conf->dir);
-	measure(s);
+	if (s->unused < bytes && spare_release(s, s->unused))
+		measure(s);
+}
+
+/* The caller may be the thread that runs the guard's timer. */
+bool
+st_space_ran_out(void)
+{
+	struct st_space *s = atomic_load(&running);
+
+	if (s && !spare_release(s, 0) && !atomic_exchange(&s->ran_out, true))
+		LOG(NULL, LOG_ERROR, "engine", "disk_exhausted",
+		    "dir=%s why=\"the storage engine waits until other files "
+		    "are removed, or the disk grows\"",
+		    s->conf->dir);
+	return s != NULL;
 }
 
 /* ---- reclaiming ---- */
@@ -274,6 +299,8 @@ judge(struct st_space *s)
 	    &s->limits, s->room, s->unused, atomic_load(&s->reusable));
 	ok = s->room == ENGINE_ROOM_OK;
 	metric_set(M_ENGINE_DISK_FULL, !ok);
+	if (s->room != ENGINE_ROOM_NONE)
+		atomic_store(&s->ran_out, false);
 	if (ok == was_ok)
 		return;
 	LOG(s->world, ok ? LOG_INFO : LOG_ERROR, "engine",
@@ -347,6 +374,7 @@ st_space_start(struct st_space *s, const struct st_reclaimer *r)
 	/* The last process may have ended before it could compact. */
 	atomic_store(&s->freed, true);
 	atomic_store(&s->written, file_bytes(s));
+	atomic_store(&running, s);
 	check_ev(s);
 }
 
@@ -354,6 +382,7 @@ void
 st_space_stop(struct st_space *s)
 {
 	timer_clear(s->world, &s->timer);
+	atomic_store(&running, NULL);
 	atomic_store(&s->stopping, true);
 	if (s->thread)
 		world_real_join(s->thread);

@@ -52,6 +52,10 @@ struct err *st_space_open(struct world *w, struct arena *a,
 void st_space_start(struct st_space *s, const struct st_reclaimer *r);
 /* Waits for the reclaiming thread. */
 void st_space_stop(struct st_space *s);
+/* Any thread: a write of the engine has found the disk full. Deletes the spare
+ * file. Returns false if no guard is running, as during the node's start and
+ * stop. The write must then fail instead of waiting. */
+bool st_space_ran_out(void);
 
 /* st_space_limits.dirty for a cache of this size. */
 uint64_t st_space_dirty_max(const struct st_space *s, uint64_t cache_bytes);

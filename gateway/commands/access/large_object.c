@@ -1,5 +1,6 @@
 #include "gateway/commands/access/large_object.h"
 
+#include "cluster/object_ids.h"
 #include "expr/scalar/reg.h"
 #include "gateway/commands/define/define.h"
 #include "gateway/schema/role_users.h"
@@ -205,9 +206,9 @@ count_dependent(void *arg, struct arena *a, const struct val *row)
 	return NULL;
 }
 
-struct err *
-gw_lo_find_dependents(struct gw_portal *p, const struct cl_catalog *c,
-    const struct cl_object *table, struct gw_lo_dependents *out)
+static struct err *
+scan_committed(struct gw_portal *p, const struct cl_catalog *c,
+    const struct cl_object *table, gw_lo_visit *visit, void *arg)
 {
 	const struct cl_catalog *planned = p->stmt.catalog;
 	struct err *e;
@@ -215,7 +216,71 @@ gw_lo_find_dependents(struct gw_portal *p, const struct cl_catalog *c,
 	p->stmt.catalog = c;
 	p->stmt.consistency = CL_QUORUM;
 	e = gw_lo_scan(gw_txn_source(p->session, p, false), p->arena, table, 0,
-	    count_dependent, out);
+	    visit, arg);
 	p->stmt.catalog = planned;
 	return e;
+}
+
+struct err *
+gw_lo_find_dependents(struct gw_portal *p, const struct cl_catalog *c,
+    const struct cl_object *table, struct gw_lo_dependents *out)
+{
+	return scan_committed(p, c, table, count_dependent, out);
+}
+
+/* ---- the ids of new roles ---- */
+
+struct stale_roles {
+	const struct cl_catalog *catalog;
+	struct map *ids;
+};
+
+static void
+note_if_stale(struct stale_roles *s, uint32_t role)
+{
+	if (!cl_find(s->catalog, CL_ROLE, role))
+		map_put(s->ids, MAP_KEY(&role), s->ids);
+}
+
+static struct err *
+note_stale_roles(void *arg, struct arena *a, const struct val *row)
+{
+	const struct gw_large_object o = gw_lo_decode(a, row);
+
+	note_if_stale(arg, o.owner);
+	for (uint32_t i = 0; i < o.acl.n; i++) {
+		note_if_stale(arg, o.acl.items[i].grantee);
+		note_if_stale(arg, o.acl.items[i].grantor);
+	}
+	return NULL;
+}
+
+struct err *
+gw_lo_find_stale_roles(
+    struct gw_portal *p, struct cl_catalog *c, struct map **stale)
+{
+	struct stale_roles s = {.catalog = c};
+	const struct cl_object *o;
+
+	if (*stale || !cl_ids_cleared_lap(c))
+		return NULL;
+	s.ids = map_new(p->arena);
+	/* The scans yield. */
+	cl_catalog_keep(cl_catalog_ref(c), p->arena);
+	for (size_t at = 0; (o = cl_each(c, CL_DATABASE, &at));)
+		if ((o = sql_lo_relation(c, o->id, "objects")))
+			TRY(scan_committed(p, c, o, note_stale_roles, &s));
+	*stale = s.ids;
+	return NULL;
+}
+
+uint32_t
+gw_lo_take_role_id(struct cl_ddl *d, const struct map *stale)
+{
+	uint32_t id;
+
+	do
+		id = cl_ddl_ids(d, 1);
+	while (stale && map_get(stale, MAP_KEY(&id)));
+	return id;
 }

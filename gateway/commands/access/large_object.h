@@ -2,6 +2,7 @@
 #ifndef GATEWAY_COMMANDS_ACCESS_LARGE_OBJECT_H
 #define GATEWAY_COMMANDS_ACCESS_LARGE_OBJECT_H
 
+#include "cluster/ddl.h"
 #include "gateway/largeobject/object.h"
 #include "gateway/schema/ddl_grant.h"
 
@@ -31,5 +32,16 @@ struct gw_lo_dependents {
 struct err *gw_lo_find_dependents(struct gw_portal *p,
     const struct cl_catalog *c, const struct cl_object *table,
     struct gw_lo_dependents *out);
+
+/* An object can name a dropped role, because DROP ROLE ignored large objects
+ * before level 12, and does not wait for a gateway that is cut off. A new role
+ * must not get such an id.
+ *
+ * This sets *stale to those ids, in the portal's arena, unless it is set
+ * already. It scans the objects only in a cluster that can reuse ids. */
+struct err *gw_lo_find_stale_roles(
+    struct gw_portal *p, struct cl_catalog *c, struct map **stale);
+/* Takes an id for a new role. `stale` may be NULL. */
+uint32_t gw_lo_take_role_id(struct cl_ddl *d, const struct map *stale);
 
 #endif

@@ -3,12 +3,19 @@
 #include "cluster/catalog_kind.h"
 #include "cluster/catalog_link.h"
 #include "expr/type.h"
+#include "gateway/commands/access/large_object.h"
 #include "gateway/commands/access/role_change.h"
 #include "gateway/schema/ddl_object.h"
 #include "gateway/session/identity.h"
 #include "wire/scram.h"
 
 static const struct gw_role_grant plain;
+
+/* What outlasts one attempt; gw_roles.arg. */
+struct defining {
+	struct cl_role given; /* the values of the statement's options */
+	struct map *stale_roles;
+};
 
 /* What PostgreSQL would keep as an MD5 hash of the password. */
 static bool
@@ -177,7 +184,8 @@ apply_options(struct gw_roles *x, struct cl_role *r)
 	const struct sql_options *all = &x->stmt->u.role.options;
 
 	for (uint32_t i = 0; i < all->n; i++)
-		apply_option(r, &all->items[i], x->arg);
+		apply_option(
+		    r, &all->items[i], &((struct defining *)x->arg)->given);
 	forget_unstorable(x, r);
 }
 
@@ -287,6 +295,7 @@ decide_create(struct gw_roles *x)
 {
 	const struct sql_role *q = &x->stmt->u.role;
 	struct sql_grantee self = {SQL_GRANTEE_NAME, q->name};
+	struct defining *state = x->arg;
 	struct cl_object o = {.kind = CL_ROLE,
 	    .u.role = {
 		.name = str_c(q->name), .login = q->word == SQL_ROLE_USER}};
@@ -294,7 +303,8 @@ decide_create(struct gw_roles *x)
 	apply_options(x, &o.u.role);
 	TRY(may_create(x, &o.u.role));
 	TRY(check_new_name(x, q->name));
-	o.u.role.id = o.id = cl_ddl_ids(x->ch->ddl, 1);
+	TRY(gw_lo_find_stale_roles(x->p, x->ch->catalog, &state->stale_roles));
+	o.u.role.id = o.id = gw_lo_take_role_id(x->ch->ddl, state->stale_roles);
 	cl_ddl_create(x->ch->ddl, &o);
 	gw_change_see(x->ch);
 	x->ch->nothing = false;
@@ -413,14 +423,14 @@ decide_alter(struct gw_roles *x)
 struct err *
 gw_util_role(struct gw_session *s, struct gw_portal *p)
 {
-	struct cl_role given = {0};
+	struct defining state = {0};
 
 	(void)s;
-	TRY(read_values(p, &given));
+	TRY(read_values(p, &state.given));
 	return gw_roles_run(p,
 	    p->st->stmt->kind == SQL_STMT_CREATE_ROLE ? decide_create
 						      : decide_alter,
-	    &given);
+	    &state);
 }
 
 /* ---- RENAME TO ---- */

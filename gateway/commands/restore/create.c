@@ -1,6 +1,7 @@
 /* Creates the copies in the catalog, with their names and placements. */
 #include "cluster/catalog_text.h"
 #include "cluster/zones.h"
+#include "gateway/commands/access/large_object.h"
 #include "gateway/commands/cluster/cluster.h"
 #include "gateway/commands/restore/plan.h"
 #include "gateway/schema/placing.h"
@@ -298,6 +299,9 @@ gw_restore_create(struct gw_change *ch, void *restore)
 	struct gw_restore_item *root, *item;
 
 	TRY(gw_restore_plan(ch, r));
+	if (r->input) /* a template's roles all exist */
+		TRY(gw_lo_find_stale_roles(
+		    r->portal, ch->catalog, &r->stale_roles));
 	TRY(place_tables(r, ch));
 	/* The root has the first choice of a name. */
 	root = gw_restore_item(r, r->root);

@@ -67,6 +67,7 @@ struct gw_restore {
 	/* The row is a large object's. The number of a missing role could be
 	 * another role's here, so the bootstrap superuser takes its place. */
 	bool large_object, lacks_role;
+	struct map *stale_roles; /* from gw_lo_find_stale_roles */
 
 	struct gw_task *task;     /* NULL for a template */
 	struct gw_stored *stored; /* NULL: it ends with its gateway */

@@ -6,6 +6,7 @@
 #include "cluster/extension_acl.h"
 #include "cluster/extension_member.h"
 #include "cluster/options.h"
+#include "gateway/commands/access/large_object.h"
 #include "gateway/commands/restore/plan.h"
 
 static uint32_t
@@ -23,7 +24,7 @@ role_for(struct gw_restore *r, struct gw_change *ch, uint32_t id)
 	if (item->copied)
 		return item->id;
 	item->copied = true;
-	item->id = o.id = cl_ddl_ids(ch->ddl, 1);
+	item->id = o.id = gw_lo_take_role_id(ch->ddl, r->stale_roles);
 	o.u.role = (struct cl_role){.id = o.id, .name = old->u.role.name};
 	cl_ddl_create(ch->ddl, &o);
 	err_detail(gw_restore_report(r, true,

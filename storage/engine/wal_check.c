@@ -163,6 +163,15 @@ damaged(const struct check *c, const struct log_file *f, uint64_t at)
 	    f->name, (unsigned long long)at);
 }
 
+static bool
+has_record_after(const uint8_t *p, size_t at, size_t size)
+{
+	while ((at += ALIGN) < size)
+		if (record_at(p + at, size - at))
+			return true;
+	return false;
+}
+
 /* Until a flush, pages reach the disk in any order: one may be missing that has
  * whole records behind it. Since the log is only appended to, a missing page is
  * zeros, from where the record at p + at begins, or goes on. */
@@ -177,8 +186,12 @@ is_torn(const uint8_t *p, size_t at, size_t size)
 	memcpy(&len, p + at, 4);
 	len = le32toh(len);
 	/* Its length is damaged, too: nothing tells how far it went. */
-	if (len % ALIGN || len > size - at)
+	if (len % ALIGN || len > RECORD_MAX)
 		return false;
+	/* The last record of a file extends it. A crash or a full disk can
+	 * leave the old size. */
+	if (len > size - at)
+		return !has_record_after(p, at, size);
 	for (; page < at + len; page += PAGE)
 		if (is_zero(p + page, size - page < PAGE ? size - page : PAGE))
 			return true;

@@ -136,6 +136,30 @@ a_torn_tail_passes_and_damage_before_a_record_does_not(void)
 	end();
 }
 
+static void
+a_record_that_did_not_extend_its_file_is_no_damage(void)
+{
+	static uint8_t log[16384];
+	struct st_horizon last;
+
+	begin();
+	put_record(log, 128);
+	put_record(log + 128, 12032);
+	write_file("WiredTigerLog.0000000001", log, 8192);
+	write_file("WiredTigerLog.0000000002", log, 128);
+	CHECK(st_wal_check(arena, dir, &last) == NULL && last.torn);
+	/* A record in its place shows that the length is wrong. */
+	put_record(log + 4096, 128);
+	write_file("WiredTigerLog.0000000001", log, 8192);
+	CHECK(err_is(st_wal_check(arena, dir, NULL), ERRCODE_DATA_CORRUPTED));
+	/* A file before the last two was flushed. */
+	put_record(log + 128, 12032);
+	write_file("WiredTigerLog.0000000001", log, 8192);
+	write_file("WiredTigerLog.0000000003", log, 128);
+	CHECK(err_is(st_wal_check(arena, dir, NULL), ERRCODE_DATA_CORRUPTED));
+	end();
+}
+
 /* Records of more than a page, of which one page did not reach the disk. */
 static void
 a_page_that_was_never_written_is_no_damage(void)
@@ -825,6 +849,8 @@ CU_MAIN("disk",
     {"the_checksum_is_crc32c", the_checksum_is_crc32c},
     {"a_torn_end_counts_after_a_boot_and_until_a_flush",
 	a_torn_end_counts_after_a_boot_and_until_a_flush},
+    {"a_record_that_did_not_extend_its_file_is_no_damage",
+	a_record_that_did_not_extend_its_file_is_no_damage},
     {"a_torn_tail_passes_and_damage_before_a_record_does_not",
 	a_torn_tail_passes_and_damage_before_a_record_does_not},
     {"a_page_that_was_never_written_is_no_damage",

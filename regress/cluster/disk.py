@@ -8,8 +8,10 @@ import random
 import subprocess
 import sys
 import tempfile
+import threading
 import urllib.error
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from unittest import mock
 
@@ -302,6 +304,32 @@ def a_compaction_waits_when_others_take_the_last_bytes():
         disk.give_back()
         equal(ask(s.port, "select count(*) from big"), rows)
         wait_for(lambda: state(s.port, WAYS[0]) is None, 60, "the table is dropped")
+        takes_writes(s.port, [s.process])
+
+
+@claim
+def a_disk_without_inodes_counts_as_full():
+    def refused():
+        with suppress(OSError):
+            while True:
+                os.close(tempfile.mkstemp(".other", dir=disk.path)[0])
+        return not ready(s.process)
+
+    def load():
+        while not over.is_set() and state(s.port, MORE) is None:
+            pass
+
+    over = threading.Event()
+    with Disk(900) as disk, Embedded(disk) as s, ThreadPoolExecutor() as pool:
+        equal(state(s.port, FAMILY), None)
+        disk.mount("remount,nr_inodes=200")
+        refused()
+        loading = pool.submit(load)
+        wait_for(refused, 60, "it is not ready")
+        equal(state(s.port, "insert into kept values (2)"), "53100")
+        over.set()
+        disk.mount("remount,nr_inodes=10000")
+        loading.result()
         takes_writes(s.port, [s.process])
 
 

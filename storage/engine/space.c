@@ -40,7 +40,8 @@ struct st_space {
 	uint64_t disk_size, unused;
 	enum engine_room room;
 	_Atomic bool has_spare;
-	_Atomic bool ran_out; /* since the disk last had room */
+	_Atomic bool ran_out;  /* a write has waited since the last check */
+	_Atomic bool reported; /* that wait is in the log */
 	bool cannot_spare; /* the file system does not preallocate */
 	struct timer timer;
 
@@ -176,12 +177,15 @@ st_space_ran_out(void)
 {
 	struct st_space *s = atomic_load(&running);
 
-	if (s && !spare_release(s, 0) && !atomic_exchange(&s->ran_out, true))
+	if (!s || spare_release(s, 0))
+		return s != NULL;
+	atomic_store(&s->ran_out, true);
+	if (!atomic_exchange(&s->reported, true))
 		LOG(NULL, LOG_ERROR, "engine", "disk_exhausted",
 		    "dir=%s why=\"the storage engine waits until other files "
 		    "are removed, or the disk grows\"",
 		    s->conf->dir);
-	return s != NULL;
+	return true;
 }
 
 /* ---- reclaiming ---- */
@@ -299,8 +303,6 @@ judge(struct st_space *s)
 	    &s->limits, s->room, s->unused, atomic_load(&s->reusable));
 	ok = s->room == ENGINE_ROOM_OK;
 	metric_set(M_ENGINE_DISK_FULL, !ok);
-	if (s->room != ENGINE_ROOM_NONE)
-		atomic_store(&s->ran_out, false);
 	if (ok == was_ok)
 		return;
 	LOG(s->world, ok ? LOG_INFO : LOG_ERROR, "engine",
@@ -318,6 +320,11 @@ check_ev(void *arg)
 	struct st_space *s = arg;
 
 	measure(s);
+	/* The free bytes do not show a quota, or a lack of inodes. */
+	if (atomic_exchange(&s->ran_out, false))
+		s->unused = 0;
+	else
+		atomic_store(&s->reported, false);
 	spare_release_below(s, s->limits.floor);
 	spare_make(s);
 	judge(s);

@@ -201,6 +201,7 @@ st_unique_sort_read(struct st_unique_sort *s, struct st_claims *c)
 	if (n)
 		engine_run_slow(c->node->engine, ENGINE_LANE_POOL, ENGINE_READ,
 		    read_job, &p);
+	c->take_arg = NULL;
 	for (const struct st_span *x = c->spans; x < c->spans + n; x++) {
 		struct st_round_group *g = &s->groups[x->slot];
 

@@ -239,7 +239,7 @@ fill(struct gw_portal *p, const struct gw_table_query *q, uint32_t table,
     uint64_t *rows)
 {
 	struct sql_inserter *inserter;
-	struct gw_direct_load *direct;
+	struct gw_direct_load *direct = NULL;
 	const struct cl_table *t;
 	struct err *e, *dropped;
 	uint32_t oid;

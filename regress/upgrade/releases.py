@@ -17,7 +17,8 @@ import psycopg2
 from claims import check, equal, wait_for
 from conversion import upgrade_and_convert
 from definitions import convert_definitions
-from ids_lib import ALL, SETTINGS, await_lap, oid, skip
+from ids_lib import (ALL, SETTINGS, await_lap, leave_the_first_ids, oid, return_to,
+                     skip)
 from lib import Cluster, Workload, free_ports
 from replication_lib import Database
 from restored import Restored
@@ -325,6 +326,38 @@ def stored_definitions_of_level_n_are_converted(old):
         convert_definitions(cluster, folder)
 
 
+def no_new_role_gets_a_large_object_of_level_n(old):
+    """That release drops a role that a large object names."""
+    roles = "select 'owner'::regrole::oid, 'reader'::regrole::oid"
+    with mock.patch.dict(os.environ, SETTINGS), tempfile.TemporaryDirectory() as folder:
+        with release_of(old.level):
+            cluster = Cluster(1, 1, groups=1, sharding="hash")
+        with cluster:
+            leave_the_first_ids(cluster)
+            cluster.query("create role owner; create role reader; create role later")
+            first, last = cluster.query(roles)[0]
+            cluster.query("""select lo_create(7); alter large object 7 owner to owner;
+                grant select on large object 7 to reader;
+                create table t (); alter table t owner to later""")
+            cluster.query("backup to %s", (folder,))
+            cluster.query("drop table t; drop role owner, reader, later")
+            cluster.stop()
+            cluster.start()
+            cluster.raise_level()
+            skip(cluster, ALL)
+            await_lap(cluster)
+            return_to(cluster, first)
+            cluster.query("restore table t from %s", (folder,))
+            later = "select 'later'::regrole::oid"
+            check(last < cluster.query(later)[0][0] < last + 20, "the restored role")
+            cluster.query("drop table t; drop role later")
+            skip(cluster, ALL)
+            await_lap(cluster)
+            return_to(cluster, first)
+            cluster.query("create role later")
+            equal(cluster.query(later), [(last + 1,)])
+
+
 def indexes_of_level_n_keep_their_results(old: Release) -> None:
     with release_of(old.level):
         cluster = Cluster(2, 1, groups=1)
@@ -505,6 +538,7 @@ def tests(old):
         add(repetitive_files_of_level_n_do_not_grow)
     if FULL and old.level == 11:
         add(schema_holds_suit_programs_of_level_n_and_outlast_the_raise)
+        add(no_new_role_gets_a_large_object_of_level_n)
     if FULL and old.level >= 10:
         add(calm_clients_lose_nothing_in_an_upgrade_from_level_n)
     return found

@@ -327,35 +327,40 @@ def stored_definitions_of_level_n_are_converted(old):
 
 
 def no_new_role_gets_a_large_object_of_level_n(old):
-    """That release drops a role that a large object names."""
-    roles = "select 'owner'::regrole::oid, 'reader'::regrole::oid"
+    """That release drops a role that an uncommitted large object names."""
+    def role_id(name):
+        return cluster.query("select %s::regrole::oid", (name,))[0][0]
+
+    readers = [f"reader_{i}" for i in range(20)]
+    names = ["owner", "later", *readers]
     with mock.patch.dict(os.environ, SETTINGS), tempfile.TemporaryDirectory() as folder:
         with release_of(old.level):
             cluster = Cluster(1, 1, groups=1, sharding="hash")
         with cluster:
             leave_the_first_ids(cluster)
-            cluster.query("create role owner; create role reader; create role later")
-            first, last = cluster.query(roles)[0]
-            cluster.query("""select lo_create(7); alter large object 7 owner to owner;
-                grant select on large object 7 to reader;
-                create table t (); alter table t owner to later""")
+            for name in names:
+                cluster.query("create role " + name)
+            owner, last = role_id("owner"), role_id(names[-1])
+            cluster.query("select lo_create(7)")
+            cluster.query("create table t (); alter table t owner to later")
             cluster.query("backup to %s", (folder,))
-            cluster.query("drop table t; drop role owner, reader, later")
+            with contextlib.closing(cluster.connect()) as session:
+                session.cursor().execute("""begin; alter large object 7 owner to owner;
+                    grant select on large object 7 to """ + ",".join(readers))
+                cluster.query("drop table t; drop role " + ",".join(names))
+                session.cursor().execute("commit")
             cluster.stop()
             cluster.start()
             cluster.raise_level()
+            equal(cluster.query("select lomowner from pg_largeobject_metadata"),
+                  [(owner,)])
             skip(cluster, ALL)
             await_lap(cluster)
-            return_to(cluster, first)
+            return_to(cluster, owner)
+            cluster.query("create role new")
+            equal(role_id("new"), owner + 1)
             cluster.query("restore table t from %s", (folder,))
-            later = "select 'later'::regrole::oid"
-            check(last < cluster.query(later)[0][0] < last + 20, "the restored role")
-            cluster.query("drop table t; drop role later")
-            skip(cluster, ALL)
-            await_lap(cluster)
-            return_to(cluster, first)
-            cluster.query("create role later")
-            equal(cluster.query(later), [(last + 1,)])
+            check(last < role_id("later") < last + 20, "the restored role's id")
 
 
 def indexes_of_level_n_keep_their_results(old: Release) -> None:

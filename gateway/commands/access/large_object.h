@@ -33,8 +33,8 @@ struct err *gw_lo_find_dependents(struct gw_portal *p,
     const struct cl_catalog *c, const struct cl_object *table,
     struct gw_lo_dependents *out);
 
-/* An object can name a dropped role, because DROP ROLE ignored large objects
- * before level 12, and does not wait for a gateway that is cut off. A new role
+/* An object can name a dropped role, because DROP ROLE of 0.5.0 missed
+ * uncommitted objects, and none waits for a gateway that is cut off. A new role
  * must not get such an id.
  *
  * This sets *stale to those ids, in the portal's arena, unless it is set

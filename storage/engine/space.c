@@ -42,7 +42,7 @@ struct st_space {
 	_Atomic bool has_spare;
 	_Atomic bool ran_out;  /* a write has waited since the last check */
 	_Atomic bool reported; /* that wait is in the log */
-	bool cannot_spare; /* the file system does not preallocate */
+	bool cannot_spare;     /* the file system does not preallocate */
 	struct timer timer;
 
 	struct st_reclaimer reclaimer;

@@ -13,7 +13,7 @@
 #include "storage/runtime/life.h"
 #include "storage/runtime/peer.h"
 
-#define CONN_MAGIC   0x5354434eu
+#define CONN_MAGIC 0x5354434eu
 /* From accept to the end of the handshake, which follows that of TLS. */
 #define HELLO_MAX_US (NET_CONNECT_MAX_US + 20000000u)
 /* Unsent answers above which no more requests are read. */

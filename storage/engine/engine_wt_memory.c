@@ -166,9 +166,9 @@ replacement(const char *name, bool has_snappy)
 	if (has_snappy && strcmp(name, "snappy_compress") == 0)
 		return (function *)st_wt_compress;
 	/* A sanitizer's malloc does not return from a failure. */
-	if (fn || WITH_ASAN || WITH_TSAN)
+	if (WITH_ASAN || WITH_TSAN)
 		return fn;
-	return find_redirection(allocations, name);
+	return fn ? fn : find_redirection(allocations, name);
 }
 
 /* ---- the tables ---- */

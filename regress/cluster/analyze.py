@@ -2,10 +2,12 @@
 """The planner's statistics across gateways, restarts and failures, their
 automatic collection, and their accuracy for large tables."""
 import contextlib
+import re
 import subprocess
 import time
+import urllib.request
 
-from lib import Cluster, main
+from lib import Cluster, free_ports, main
 from claims import check, claim, equal, wait_for
 
 cluster = None
@@ -48,6 +50,28 @@ def near(got, wanted, factor=1.2):
 def automatic_count(table):
     return cluster.query("select autoanalyze_count from pg_stat_user_tables "
                          "where relname = %s", (table,))[0][0]
+
+
+@claim
+def after_analyze_no_scan_steps_over_deleted_rows():
+    def scanned():
+        with urllib.request.urlopen(f"http://127.0.0.1:{http + 1}/metrics") as page:
+            return int(re.search(rb"^skaidb_node_rows_scanned_total (\d+)",
+                                 page.read(), re.M)[1])
+
+    http = free_ports()
+    with Cluster(1, 1, groups=1, options=("--http-port", str(http))) as c:
+        c.query(f"create table job (id int primary key, done bool) {MANUAL}")
+        c.query("insert into job select i, i % 100 > 0 from generate_series(1, 3000) i")
+        c.query("delete from job where done")
+        c.query("analyze job")
+        before = scanned()
+        equal(c.query("select count(*) from job where not done"), [(30,)])
+        check(scanned() - before < 300, scanned() - before, "rows were scanned")
+        c.query("insert into job values (150, false)")
+        c.query("analyze job")
+        equal(c.query("select reltuples from pg_class where relname = 'job'"), [(31,)])
+        equal(c.query("select count(*) from job where not done"), [(31,)])
 
 
 @claim

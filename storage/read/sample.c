@@ -12,9 +12,11 @@
 #include "cluster/shape.h"
 #include "cluster/shard_walk.h"
 #include "expr/sample/sample.h"
+#include "storage/engine/gap_walk.h"
 #include "storage/raft/group.h"
 #include "storage/read/series_cursor.h"
 #include "storage/rows/books.h"
+#include "storage/rows/history.h"
 #include "storage/runtime/catalog.h"
 #include "storage/runtime/clock.h"
 
@@ -55,6 +57,7 @@ struct sampling {
 	uint64_t draws, stored;
 	size_t work;                /* of this job */
 	struct cl_key_range *owned; /* of each of m->shards */
+	const struct st_history *history;
 };
 
 static bool
@@ -99,16 +102,30 @@ visit(struct sampling *x, struct str key, struct str value, double weight)
 
 /* ---- walking ---- */
 
+/* Like a scan, a walk skips the known runs of deleted rows, and records the
+ * others. So after VACUUM ANALYZE no query pays for them. */
+static bool
+step(struct sampling *x, struct st_gap_walk *gaps, struct str *k, struct str *v)
+{
+	enum st_gap_step passed =
+	    !x->series.table && cl_key_slot_of(*k) & CL_SLOT_INTERLEAVED
+		? st_gap_walk_pass(gaps, gaps->stored, k, v)
+		: ST_GAP_STEP;
+
+	return passed == ST_GAP_MOVED ||
+	       (passed != ST_GAP_ENDED && kv_next(gaps->stored, k, v));
+}
+
 /* Returns whether it has reached the end of the range. */
 static bool
-walk_range(struct sampling *x, struct kv_cur *c, const struct range *r)
+walk_range(struct sampling *x, struct st_gap_walk *gaps, const struct range *r)
 {
 	struct str from = cl_key_after(x->arena, buf_view(&x->last)), k, v;
 
 	if (!x->last.len || cl_key_cmp(from, r->from) < 0)
 		from = r->from;
-	for (bool more = kv_seek(c, from, &k, &v); more && is_below(k, r);
-	     more = kv_next(c, &k, &v)) {
+	for (bool more = kv_seek(gaps->stored, from, &k, &v);
+	     more && is_below(k, r); more = step(x, gaps, &k, &v)) {
 		if (x->work >= JOB_WORK || x->sample->bytes >= PAGE_BYTES)
 			return false;
 		visit(x, k, v, 1);
@@ -121,12 +138,17 @@ static void
 walk_job(struct kv *kv, void *arg)
 {
 	struct sampling *x = arg;
-	struct kv_cur *c = open_cursor(kv, x);
+	/* Recent tombstones must not divide the runs: a walk often follows a
+	 * DELETE at once, and its gaps are for later scans. */
+	struct st_gap_walk gaps = {.stored = open_cursor(kv, x),
+	    .newest = st_history_newest(x->history, x->m->table),
+	    .now = UINT64_MAX};
 
-	while (x->at < x->now.n && walk_range(x, c, &x->now.ranges[x->at]) &&
-	       !kv_failed(kv))
+	while (x->at < x->now.n &&
+	       walk_range(x, &gaps, &x->now.ranges[x->at]) && !kv_failed(kv))
 		x->at++;
-	kv_close(c);
+	st_gap_walk_end(&gaps);
+	kv_close(gaps.stored);
 }
 
 /* ---- random blocks ---- */
@@ -403,6 +425,7 @@ answer(struct st_request *r, struct sampling *x)
 		    "sharding");
 	TRY(list_ranges(r, x, cl_catalog_placement(c, t->placement)));
 	buf_init(&x->last, x->arena);
+	x->history = r->node->history;
 	x->sample = ex_sample_new(x->arena, c, t, REPLY_ROWS, REPLY_BYTES);
 	ex_sample_lower(x->sample, x->m->threshold);
 	if (ex_is_series(t))

@@ -232,9 +232,16 @@ def stays_full(disk, processes):
     wait_for(none_ready, 30, "no program is ready")
 
 
-def takes_writes(port, processes):
-    wait_for(lambda: all(map(ready, processes)), 90, "all are ready again")
-    equal(state(port, "insert into kept select max(id) + 1 from kept"), None)
+def takes_writes(port, processes, after=""):
+    """A node that has room while it applies a DELETE keeps the rows' old versions.
+    They can fill its disk once more, even after the commit."""
+    def accepted():
+        if not all(map(ready, processes)):
+            return False
+        refusal = state(port, "insert into kept select max(id) + 1 from kept")
+        check(not refusal or "delete" in after, "all were ready, but refused a row")
+        return not refusal
+    wait_for(accepted, 90, "all are ready again, and take a row")
 
 
 def with_http(dir):
@@ -279,7 +286,7 @@ def every_way_of_deleting_frees_a_full_disk():
                             "create index on big (k, u)"):
                     equal(state(s.port, sql), "53100")
             equal((way, state(s.port, way)), (way, None))
-            takes_writes(s.port, [s.process])
+            takes_writes(s.port, [s.process], after=way)
         equal(ask(s.port, "select count(*) from kept"), [(len(WAYS) + 1,)])
 
 
@@ -363,7 +370,7 @@ def three_full_nodes_are_freed():
             fill_up(disk, c.port)
             stays_full(disk, everything)
             equal((way, state(c.port, way)), (way, None))
-            takes_writes(c.port, everything)
+            takes_writes(c.port, everything, after=way)
         c.same_copies(["kept"])
 
 
@@ -397,7 +404,7 @@ def a_follower_with_a_smaller_disk_recovers_by_a_delete():
                   % random.randbytes(320_000).hex())
         check(not ready(c.nodes[1]), "the full node is ready")
         equal(state(c.port, "delete from big where id % 40 > 1"), None)
-        takes_writes(c.port, c.nodes)
+        takes_writes(c.port, c.nodes, after="delete")
         with open(c.nodes[1].log) as log:
             check("event=sheds" in log.read(), "the follower never fell behind")
         c.same_copies(["kept", "big"])

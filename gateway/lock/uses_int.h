@@ -30,7 +30,7 @@ struct use {
 	struct access through;
 	uint32_t name;
 	uint64_t entered_statement; /* the last gw_parent_enter */
-	uint64_t load_statement;   /* the last COPY */
+	uint64_t load_statement;    /* the last COPY */
 	uint64_t needed_statement; /* the last one that names it for its rows */
 	bool read_in_block, without_key, overtaken;
 	bool has_rows; /* it has locked or written some, even if undone */
